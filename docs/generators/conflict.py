@@ -10,15 +10,22 @@ def render() -> str:
     """Return an SVG of two writes across a partition, and the write that merges them."""
     sim = dynakv.Simulation(nodes=3, seed=7)
     recorder = viz.Recorder(sim)
-    left, right = (recorder.watch(sim.client(name), name) for name in ("left", "right"))
-    left.put("cart", b"tea", w="all")
-    right.get("cart")
-    sim.partition([0, "left"], [1, 2, "right"])
+    alice, bob = (
+        recorder.watch(sim.client(name).bucket("carts", codec=dynakv.json_codec), name)
+        for name in ("alice", "bob")
+    )
+
+    def cart(*items: str) -> dict[str, object]:
+        return {"customer": 42, "currency": "EUR", "items": list(items)}
+
+    alice.put("cart", cart("tea"), w="all")
+    bob.get("cart")
+    sim.partition([0, "alice"], [1, 2, "bob"])
     sim.run_for(10)
-    left.put("cart", b"tea, milk", w=1)
-    right.put("cart", b"tea, eggs")
+    alice.put("cart", cart("tea", "milk"), w=1)
+    bob.put("cart", cart("tea", "eggs"))
     sim.heal()
     sim.run_for(10)
-    left.get("cart", r="all")
-    left.put("cart", b"tea, milk, eggs")
+    alice.get("cart", r="all")
+    alice.put("cart", cart("tea", "milk", "eggs"))
     return viz.versions(recorder, "cart").svg() + "\n"

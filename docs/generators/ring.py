@@ -7,5 +7,7 @@ from dynakv import viz
 
 
 def render() -> str:
-    """Return an SVG of one key with its slot, its owners and its fallbacks."""
-    return viz.ring(dynakv.Simulation(nodes=5, seed=7), keys=["cart:42"]).svg() + "\n"
+    """Return an SVG of one key with its slot, its owners and its fallbacks. One owner is down."""
+    sim = dynakv.Simulation(nodes=6, seed=7)
+    sim.crash(sim.where("cart:42")[1])
+    return viz.ring(sim, keys=["cart:42"]).svg() + "\n"

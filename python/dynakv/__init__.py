@@ -32,6 +32,7 @@ from dynakv._admin.recount import MiscountedKey, RecountReport
 from dynakv._admin.restore_report import RestoreReport
 from dynakv._admin.tombstones import TombstoneReport
 from dynakv._admin.verify import UnevenKey, Verification, verify
+from dynakv._backup.largest_keys import KeySize
 from dynakv._backup.store import BackupStore
 from dynakv._backup.stored import BackupInfo
 from dynakv._client.async_admin import AsyncAdmin
@@ -151,6 +152,7 @@ __all__ = [
     "HotKey",
     "InternalError",
     "KeyDict",
+    "KeySize",
     "KeyTooLarge",
     "Layout",
     "LocalCluster",

@@ -15,6 +15,8 @@
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/reader_view.h"
+#include "dynakv/domain/object/typed_value.h"
 #include "dynakv/domain/strong/container_part.h"
 #include "dynakv/node/disk/backup_records.h"
 #include "dynakv/node/disk/restore_writes.h"
@@ -82,6 +84,28 @@ py::object join_stored(const std::string& conflict, const py::list& replicas,
   const auto joined = unwrap(join_replicas(kind_of_conflict(conflict), views, WallTime{wall_ms}));
   if (!joined) return py::none();
   return py::bytes(*joined);
+}
+
+py::object convert_stored(const std::string& conflict, BytesView encoded, std::int64_t wall_ms) {
+  const auto object =
+      converted(kind_of_conflict(conflict), unwrap(decode_object(encoded)), WallTime{wall_ms});
+  if (!object) return py::none();
+  return py::bytes(encode_object(*object));
+}
+
+/// The bytes of the values, members and field names that a reader sees.
+std::size_t content_bytes(BytesView encoded, std::int64_t wall_ms) {
+  const Object object = unwrap(decode_object(encoded));
+  std::size_t bytes = 0;
+  if (traits_of(object.kind()).has_entries) {
+    const TypedValue typed = read_typed(object, WallTime{wall_ms});
+    for (const auto& [name, cell] : typed.cells) bytes += name.size() + cell.text().size();
+    return bytes;
+  }
+  for (const ShownSibling& shown : shown_siblings(object, WallTime{wall_ms})) {
+    bytes += shown.sibling->payload.value.size();
+  }
+  return bytes;
 }
 
 py::dict plan_restore(RestoreWrites& writes, const std::string& conflict, const py::list& records,
@@ -175,6 +199,9 @@ void bind_backup(py::module_& module) {
              py::arg("count_max"));
   module.def("join_stored", &join_stored, py::arg("conflict"), py::arg("replicas"),
              py::arg("wall_ms"));
+  module.def("convert_stored", &convert_stored, py::arg("conflict"), py::arg("encoded"),
+             py::arg("wall_ms"));
+  module.def("content_bytes", &content_bytes, py::arg("encoded"), py::arg("wall_ms"));
   module.def("only_value", &only_value_fields, py::arg("encoded"));
   module.def("layout_with_users", &layout_with_users, py::arg("layout"), py::arg("users"));
   py::class_<RestoreWrites>(module, "RestoreWrites", py::is_final())

@@ -245,14 +245,15 @@ NodeId node_from(const std::string& id) {
 }
 
 SharedBatch status(const SharedClient& client, const std::vector<std::string>& nodes,
-                   const py::bytes& bucket, const py::bytes& key, double timeout,
-                   std::uint64_t tag) {
+                   const py::bytes& bucket, const py::bytes& key, double timeout, std::uint64_t tag,
+                   bool objects) {
   std::vector<Operation> operations;
   for (const std::string& id : nodes) {
     operations.emplace_back(StatusOperation{.node = node_from(id),
                                             .bucket = Bytes(view_of(bucket)),
                                             .key = Bytes(view_of(key)),
-                                            .options = options_from(timeout)});
+                                            .options = options_from(timeout),
+                                            .wants_objects = objects});
   }
   return client->submit(std::move(operations), {"status", {}, timeout, tag});
 }
@@ -427,7 +428,7 @@ void bind_client(py::module_& module) {
       .def("item_range", &item_range, py::arg("name"), py::arg("bounds"), py::arg("terms"))
       .def("operate", &operate, py::arg("key"), py::arg("steps"), py::arg("terms"))
       .def("status", &status, py::arg("nodes"), py::arg("bucket"), py::arg("key"),
-           py::arg("timeout"), py::arg("tag"))
+           py::arg("timeout"), py::arg("tag"), py::arg("objects") = false)
       .def("bucket_reports", &bucket_reports, py::arg("question"), py::arg("timeout"),
            py::arg("tag"))
       .def("activity", &activity, py::arg("nodes"), py::arg("timeout"), py::arg("tag"))

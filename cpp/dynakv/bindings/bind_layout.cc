@@ -13,6 +13,7 @@
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/bind_layout_changes.h"
 #include "dynakv/bindings/layout_view.h"
+#include "dynakv/bindings/results.h"
 #include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/domain/object/item_key.h"
 #include "dynakv/domain/strong/partition_name.h"
@@ -158,6 +159,13 @@ py::tuple stored_name(const LayoutView& view, const py::bytes& key, const py::by
   return py::make_tuple(py::bytes(partition.keyspace), py::bytes(partition.key + name));
 }
 
+Got stored_got(const LayoutView& view, const std::pair<Bytes, Bytes>& name, Bytes stored,
+               std::int64_t wall_ms) {
+  const auto& [keyspace, key] = name;
+  return got_of_stored(view.layout().properties_of(keyspace).kind, std::move(stored),
+                       context_scope(keyspace, key), WallTime{wall_ms});
+}
+
 auto owner_names(LayoutView& view, const py::bytes& key, const py::bytes& bucket) {
   const int n = view.layout().properties_of(bucket.cast<std::string_view>()).n;
   return walk_of(view, hashed_key(view, key, bucket), static_cast<std::size_t>(n));
@@ -257,6 +265,8 @@ void bind_state(LayoutClass& layout) {
            "What decides the key's slot; all keys of a single-partition bucket share it.")
       .def("_stored_name", &stored_name, py::arg("key"), py::arg("bucket"),
            "The keyspace and key of the key's record.")
+      .def("_stored_got", &stored_got, py::arg("name"), py::arg("stored"), py::arg("wall_ms"),
+           "What a read of this stored record alone would find.")
       .def("_loss_accepted_in", &loss_accepted_in, py::arg("bucket"))
       .def("users", &users_of, "Each user's rights, and the buckets they apply to.")
       .def("password_digests", &password_digests_of,

@@ -171,6 +171,9 @@ py::object to_object(StatusReply& reply, const Layout* layout) {
   for (const NodeId& owner : reply.holding.hinted) hinted.append(py::str(name_in(layout, owner)));
   holding["hinted"] = hinted;
   holding["in_flight"] = reply.holding.is_in_flight;
+  py::list objects;
+  for (const auto& [object] : reply.holding.objects) objects.append(py::bytes(object));
+  holding["objects"] = objects;
   fields["holding"] = holding;
   if (reply.has_report) fields["report"] = to_object(reply.report);
   if (reply.has_activity) fields["activity"] = to_object(reply.activity);

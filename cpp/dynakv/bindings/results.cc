@@ -5,6 +5,7 @@
 
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/strong/record.h"
 
 namespace dynakv {
 std::vector<std::string> node_names(const Layout* layout, std::span<const NodeId> ids) {
@@ -17,6 +18,14 @@ std::vector<std::string> node_names(const Layout* layout, std::span<const NodeId
 WallTime Got::wall_now() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
+}
+
+Got got_of_stored(ObjectKind kind, Bytes stored, std::uint64_t scope,
+                  std::optional<WallTime> wall) {
+  if (kind == ObjectKind::strong) {
+    stored = strong::shown_object(unwrap(strong::decode_record(stored)).value);
+  }
+  return {std::move(stored), scope, wall};
 }
 
 ObjectOutline Got::outline() const {

@@ -5,7 +5,6 @@
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/results.h"
 #include "dynakv/domain/strong/partition_name.h"
-#include "dynakv/domain/strong/record.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
@@ -26,9 +25,8 @@ const Bytes* stored_object(const SimNode& node, const KeyRef& key) {
 py::list stored_replicas(SimHandle& handle, const Bytes& keyspace, const Bytes& key) {
   Simulation& simulation = handle.simulation();
   const BucketProperties bucket = handle.layout()->layout().properties_of(keyspace);
-  const bool is_strong = bucket.kind == ObjectKind::strong;
   strong::Location location{{keyspace, key}, {}};
-  if (is_strong) location = strong::locate(bucket, keyspace, key, false);
+  if (bucket.kind == ObjectKind::strong) location = strong::locate(bucket, keyspace, key, false);
   const Bytes stored_key = location.partition.key + location.name;
   py::list replicas;
   for (const int host : simulation.node_hosts()) {
@@ -38,9 +36,8 @@ py::list stored_replicas(SimHandle& handle, const Bytes& keyspace, const Bytes& 
       replicas.append(py::none());
       continue;
     }
-    Bytes object =
-        is_strong ? strong::shown_object(unwrap(strong::decode_record(*stored)).value) : *stored;
-    replicas.append(Got(std::move(object), context_scope(keyspace, key), simulation.wall_of(host)));
+    replicas.append(got_of_stored(bucket.kind, *stored, context_scope(keyspace, key),
+                                  simulation.wall_of(host)));
   }
   return replicas;
 }

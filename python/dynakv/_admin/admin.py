@@ -26,6 +26,7 @@ from dynakv._admin.merkle import Asking, Result, SlotComparison, compare_slot, u
 from dynakv._admin.plan import Newcomer, Plan
 from dynakv._admin.reclaim import chosen_members, reclaim_space
 from dynakv._admin.tombstones import TombstoneReport, stored_name, tombstone_report
+from dynakv._admin.verdict import Statuses
 from dynakv._backup.stored import OnProgress, no_progress
 from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
 from dynakv._common.exceptions import DynakvError
@@ -55,7 +56,7 @@ class Admin(BackupAdmin, BucketAdmin):
         ['up', 'up', 'up']
         """
         layout = self.layout()
-        return self._ask(layout, layout.members, timeout)
+        return Statuses(self._ask(layout, layout.members, timeout))
 
     def activity(self, *, timeout: Seconds = 1.0) -> Activity:
         """Return the strong databases and the hot keys, of the buckets that this user may read.

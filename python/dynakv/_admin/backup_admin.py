@@ -3,42 +3,45 @@
 from __future__ import annotations
 
 import contextlib
+import heapq
 import os
 import secrets
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import asdict, replace
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
+from typing import cast
 
 from dynakv import _core
 from dynakv._admin.bucket_changes import newest_layout
 from dynakv._admin.bucket_stats import bucket_stats
 from dynakv._admin.restore_report import RestoreReport
-from dynakv._admin.restore_settings import SettingsRestore
+from dynakv._admin.restore_run import RestoreRun
 from dynakv._admin.snapshot_source import is_snapshot, open_snapshots
 from dynakv._admin.snapshots import check_admin, make_snapshots, probe, report_backup
 from dynakv._admin.user_admin import UserAdmin
-from dynakv._backup.format import Manifest, Settings
-from dynakv._backup.key_restore import KeyRestore
+from dynakv._backup.format import Manifest, Record, Settings
+from dynakv._backup.largest_keys import KeySize, sizes_of
 from dynakv._backup.quorums import overlapping_r, replicas_of
+from dynakv._backup.reader import read_records
 from dynakv._backup.requests import Requests
 from dynakv._backup.source import Selection, Source, open_backup
 from dynakv._backup.store import BackupStore
-from dynakv._backup.stored import BackupInfo, OnProgress, no_progress, some_of
+from dynakv._backup.stored import BackupInfo, OnProgress, no_progress
 from dynakv._backup.strong_reader import position_of
 from dynakv._backup.writer import claim_backup, write_backup
 from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, encode_key
-from dynakv._common.exceptions import ArgumentTypeError, ConfigError, CorruptionError, DynakvError
+from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError
 from dynakv._common.item_keys import item_keyspace
 from dynakv._common.names import name_from
 from dynakv._common.reading import counted
 from dynakv._core import Member
 from dynakv._data.ranges import may_have_items
-from dynakv._data.requests import reworded
 from dynakv._server.status import seen_by_peers
 
 Location = str | os.PathLike[str] | BackupStore
 Backups = Location | Iterable[str | os.PathLike[str]]
 
+NO_SNAPSHOT = "a copy is not a snapshot: writes to the source during it may be missing"
 _HINT_POLL_S = 0.2
 
 
@@ -66,10 +69,20 @@ def _open_source(
     return open_backup(backups, name, selection, on_progress, partial=partial)
 
 
-def _selection(buckets: str | Iterable[str] | None, prefix: Key) -> Selection:
+def _selection(
+    buckets: str | Iterable[str] | None, prefix: Key, keys: Key | Iterable[Key] | None
+) -> Selection:
     names = [buckets] if isinstance(buckets, str) else buckets
     chosen = None if names is None else frozenset(map(bucket_name, names))
-    return Selection(chosen, encode_key(prefix))
+    if keys is None:
+        return Selection(chosen, encode_key(prefix))
+    if encode_key(prefix):
+        raise ConfigError("give either exact keys or a prefix, not both")
+    is_one = isinstance(keys, (str, bytes, bytearray, memoryview)) or not isinstance(keys, Iterable)
+    exact = frozenset(map(encode_key, cast("Iterable[Key]", [keys] if is_one else keys)))
+    if b"" in exact:
+        raise ConfigError("the key is empty; a key must be 1 to 4096 bytes long")
+    return Selection(chosen, keys=exact)
 
 
 class BackupAdmin(UserAdmin):
@@ -232,6 +245,8 @@ class BackupAdmin(UserAdmin):
         partial: bool = False,
         users: bool = True,
         on_progress: OnProgress | None = None,
+        keys: Key | Iterable[Key] | None = None,
+        into: str | None = None,
     ) -> RestoreReport:
         """Restore every key of a backup that has no value now; the cluster may have any size.
 
@@ -260,9 +275,16 @@ class BackupAdmin(UserAdmin):
         buckets : str or iterable of str, optional
             Only these buckets.
         prefix : str or bytes
-            Only keys that begin with it, and collections whose partition key does.
+            Only keys that begin with it, and collections whose partition key does. The prefix
+            ``ann`` also selects ``anna``; use `keys` for exact names.
+        keys : str, bytes or iterable of them, optional
+            Only exactly these keys, and the collections with these partition keys. It needs one
+            bucket in `buckets`.
+        into : str, optional
+            Write the one bucket in `buckets` to this bucket instead, as `copy_bucket` would. No
+            users or defaults are restored.
         dry_run : bool
-            Change nothing, and report what would happen.
+            Change nothing, and report what would happen and the first 100 keys that would change.
         partial : bool
             Restore what an incomplete or damaged backup has, instead of refusing it.
         users : bool
@@ -274,7 +296,8 @@ class BackupAdmin(UserAdmin):
         ------
         ConfigError
             If there is no such backup, it is unfinished, too few snapshots are given, or a bucket
-            has another ``conflict`` here. No key was written.
+            has another ``conflict`` here. No key was written. Also, after the others were restored,
+            if one of `keys` is not in the backup.
         CorruptionError
             If files of the backup are missing or corrupt. No key was written.
         VersionMismatch
@@ -284,42 +307,157 @@ class BackupAdmin(UserAdmin):
         QuorumError
             If too many nodes are down. Run the restore again when they are back.
         """
-        report, selection = on_progress or no_progress, _selection(buckets, prefix)
-        requests = Requests(self._connection, as_seconds("timeout", timeout))
-        self._check_admin()
-        source = _open_source(backups, name, selection, report, partial=partial)
-        settings = SettingsRestore(
-            requests, lambda steps: self._run(steps, timeout), source, dry_run=dry_run
-        )
-        settings.restore_properties(selection)
-        keys = KeyRestore(requests, settings.properties, overwrite=overwrite, dry_run=dry_run)
+        selection = _selection(buckets, prefix, keys)
+        if (keys is not None or into is not None) and len(selection.buckets or ()) != 1:
+            raise ConfigError("--key (keys=) and --into (into=) need exactly one bucket")
+        target = None if into is None else bucket_name(into)
+        report = on_progress or no_progress
 
-        def count(done: int) -> None:
-            report("comparing" if dry_run else "restoring", done, source.total)
+        def count(stage: str, done: int, total: int | None) -> None:
+            report(stage, done, total)
             if progress is not None:
                 progress(done)
 
-        try:
-            keys.run(source.records, count)
-            outcome = settings.restore_users(wanted=users)
-        except DynakvError as error:
-            advice = f"The restore is incomplete ({counted(keys.counts.keys, 'key')} done)"
-            raise reworded(error, f"{error.message}. {advice}; run it again") from None
-        missing = list(source.missing)
-        if keys.incomplete:
-            names = [f"{name_from(key)!r} in {name_from(of)!r}" for of, key in keys.incomplete]
-            missing.append(f"these keys lack elements, and were left out: {some_of(names, ', ')}")
-            if not partial:
-                raise CorruptionError(f"{missing[-1]}. The other keys are not affected")
-        return RestoreReport(
-            keys.counts.keys,
-            **asdict(keys.counts),
-            users=outcome,
-            missing=missing,
-            notes=[*source.notes, *settings.notes],
-            sources=source.locations,
+        restore = RestoreRun(
+            verb="restore",
+            requests=Requests(self._connection, as_seconds("timeout", timeout)),
+            run=lambda steps: self._run(steps, timeout),
+            on_progress=count,
+            overwrite=overwrite,
             dry_run=dry_run,
+            partial=partial,
+            users=users,
         )
+        self._check_admin()
+        source = _open_source(backups, name, selection, report, partial=partial)
+        return restore.write(source, selection, target)
+
+    def copy_bucket(
+        self,
+        source: str,
+        target: str,
+        *,
+        overwrite: bool = False,
+        dry_run: bool = False,
+        partial: bool = False,
+        timeout: Seconds = 10.0,
+        on_progress: OnProgress | None = None,
+    ) -> RestoreReport:
+        """Copy the keys and collections of a bucket into another, with siblings and expiries.
+
+        The copy is not a snapshot: a write to the source during the copy may be in it or not. A
+        target without keys and properties gets the source's properties. To change the conflict
+        policy, create the target first; a `UsageWarning` then says beforehand what that loses.
+
+        Parameters
+        ----------
+        source, target : str
+            The names of the buckets.
+        overwrite : bool
+            Also replace keys that have other values in the target.
+        dry_run : bool
+            Change nothing, and report what would happen.
+        partial : bool
+            List keys that the target cannot hold in the report, instead of raising an error.
+        timeout : float, seconds, or timedelta
+            For each request, and for retrying one that has failed.
+        on_progress : callable, optional
+            See `backup_to`.
+
+        Raises
+        ------
+        ConfigError
+            If the source has neither keys nor properties; or, after the other keys were copied, if
+            the target cannot hold some.
+        AuthError
+            If this client is not an admin.
+        QuorumError
+            If too many nodes are down. Run the copy again when they are back.
+
+        Examples
+        --------
+        >>> _ = kv.bucket("sketches").put("intro", b"Dear Ann")
+        >>> kv.admin.copy_bucket("sketches", "letters").restored
+        1
+        """
+        bucket, into = bucket_name(source), bucket_name(target)
+        if bucket == into:
+            raise ConfigError(f"cannot copy bucket {source!r} into itself")
+        requests = Requests(self._connection, as_seconds("timeout", timeout))
+        up = self._check_admin()
+        settings = Settings.of(self._run(newest_layout(self.layout), timeout))
+        Selection(frozenset({bucket})).check_buckets(
+            {*requests.buckets_with_keys(), *settings.buckets}, "the cluster"
+        )
+        notes = [NO_SNAPSHOT, *self._await_hints(up, requests.timeout)]
+        records = read_records(requests, settings, bucket)
+        total = self._estimate_bucket(source)
+        copy = RestoreRun(
+            verb="copy",
+            requests=requests,
+            run=lambda steps: self._run(steps, timeout),
+            on_progress=on_progress or no_progress,
+            overwrite=overwrite,
+            dry_run=dry_run,
+            partial=partial,
+        )
+        live = Source([f"bucket {source!r}"], settings, {bucket}, records, total, [], notes)
+        return copy.write(live, Selection(frozenset({bucket})), into)
+
+    def largest_keys(
+        self,
+        count: int = 10,
+        *,
+        bucket: str = "default",
+        prefix: Key = b"",
+        timeout: Seconds = 10.0,
+        on_progress: OnProgress | None = None,
+    ) -> list[KeySize]:
+        """Read a whole bucket, and return its largest keys and collections, the largest first.
+
+        Parameters
+        ----------
+        count : int
+            The maximum number of entries.
+        bucket : str
+            It needs the right to read this bucket.
+        prefix : str or bytes
+            Only keys that begin with it, and collections whose partition key does.
+        timeout : float, seconds, or timedelta
+            For each request, and for retrying one that has failed.
+        on_progress : callable, optional
+            See `backup_to`.
+
+        Examples
+        --------
+        >>> _ = kv.bucket("pictures").put_many({"icon": bytes(100), "poster": bytes(90_000)})
+        >>> kv.admin.largest_keys(1, bucket="pictures")
+        [KeySize(key=b'poster', size=90000, items=None)]
+        """
+        if not isinstance(count, int) or isinstance(count, bool) or count < 1:
+            raise ConfigError(f"count is {count!r}; it must be a positive integer")
+        name, selection = bucket_name(bucket), Selection(prefix=encode_key(prefix))
+        requests = Requests(self._connection, as_seconds("timeout", timeout))
+        settings = Settings.of(self._run(newest_layout(self.layout), timeout))
+        report, total = on_progress or no_progress, self._estimate_bucket(bucket)
+
+        def selected() -> Iterator[Record]:
+            for done, record in enumerate(read_records(requests, settings, name)):
+                if done % requests.batch_size == 0:
+                    report("reading", done, total)
+                if selection.has_key(*record[:2]):
+                    yield record
+
+        has_parts = bool(settings.properties(name).get("single_partition"))
+        sizes = sizes_of(selected(), int(self._connection.wall_clock() * 1000), has_parts=has_parts)
+        return heapq.nlargest(count, sizes, key=lambda each: each.size)
+
+    def _estimate_bucket(self, bucket: str) -> int | None:
+        """Return roughly how many keys a bucket has, as the total of a progress display."""
+        if not self.layout().properties(bucket_name(bucket)).get("single_partition"):
+            with contextlib.suppress(DynakvError):  # older nodes
+                return self._run(bucket_stats(self.layout, bucket), 5.0)[bucket].keys or None
+        return None
 
     def _members_up(self, members: Sequence[Member]) -> dict[Member, _core.StatusFields]:
         statuses = zip(members, probe(self._connection.native, members), strict=True)

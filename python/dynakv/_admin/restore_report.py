@@ -9,7 +9,7 @@ from dynakv._admin.restore_settings import UsersOutcome
 
 
 class RestoreReport(int):
-    """What `Admin.restore` did. As an `int`, it is the number of selected keys in the backup.
+    """What `Admin.restore` or `Admin.copy_bucket` did. As an `int`, it counts the selected keys.
 
     Attributes
     ----------
@@ -26,10 +26,12 @@ class RestoreReport(int):
     skipped_items : tuple of (bytes, bytes, bytes)
         Bucket, partition key and sort key of those among the 100 that are items of collections;
         `skipped_keys` leaves them out.
+    changed_keys, changed_items : tuple
+        In a dry run, the first 100 keys and items that would be written, in the same form.
     users : str
         "restored", "unchanged", "not restored", or "none" if the backup has no users.
     missing : tuple of str
-        What a partial restore could not read. Empty if the backup was complete.
+        What a partial restore or copy left out. Empty if it was complete.
     notes : tuple of str
         Settings that were not restored, and other facts for the operator.
     sources : tuple of str
@@ -56,10 +58,13 @@ class RestoreReport(int):
         sources: Sequence[str] = (),
         dry_run: bool = False,
         skipped_items: Sequence[tuple[bytes, bytes, bytes]] = (),
+        changed_keys: Sequence[tuple[bytes, bytes]] = (),
+        changed_items: Sequence[tuple[bytes, bytes, bytes]] = (),
     ) -> None:
         self.restored, self.unchanged = restored, unchanged
         self.skipped, self.expired = skipped, expired
         self.skipped_keys, self.skipped_items = tuple(skipped_keys), tuple(skipped_items)
+        self.changed_keys, self.changed_items = tuple(changed_keys), tuple(changed_items)
         self.users = users
         self.missing, self.notes, self.sources = tuple(missing), tuple(notes), tuple(sources)
         self.dry_run = dry_run

@@ -201,7 +201,7 @@ def open_snapshots(
         settings,
         buckets,
         _joined(used, settings, selection, now_ms),
-        None if selection.prefix or counts_elements else round(total),
+        round(total) if selection.has_all_keys and not counts_elements else None,
         [*damage, *gaps] if gaps else [],
         notes,
     )

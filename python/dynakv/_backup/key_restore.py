@@ -27,7 +27,7 @@ from dynakv._common.exceptions import DynakvError
 from dynakv._common.item_keys import KeyName, bucket_of
 from dynakv._data.size_estimate import BATCH_BYTES, SizeEstimate
 
-SKIPPED_KEYS_MAX = 100
+NAMED_KEYS_MAX = 100
 # Between a merge and the second read: time for a client that found no value to write its own.
 SETTLE_S = 0.25
 _STAGE_BYTES = 4 << 20
@@ -46,6 +46,8 @@ class Counts:
     expired: int = 0
     skipped_keys: list[tuple[bytes, bytes]] = field(default_factory=list)
     skipped_items: list[tuple[bytes, bytes, bytes]] = field(default_factory=list)
+    changed_keys: list[tuple[bytes, bytes]] = field(default_factory=list)
+    changed_items: list[tuple[bytes, bytes, bytes]] = field(default_factory=list)
 
     @property
     def keys(self) -> int:
@@ -53,12 +55,25 @@ class Counts:
 
     def skip(self, bucket: bytes, keys: list[bytes]) -> None:
         self.skipped += len(keys)
-        room = SKIPPED_KEYS_MAX - len(self.skipped_keys) - len(self.skipped_items)
-        for name in (KeyName.from_stored(bucket, key) for key in keys[:room]):
-            if name.collection is None:
-                self.skipped_keys.append((name.bucket, name.key))
-            else:
-                self.skipped_items.append((name.bucket, name.collection, name.key))
+        _list_names(bucket, keys, self.skipped_keys, self.skipped_items)
+
+    def would_restore(self, bucket: bytes, keys: list[bytes]) -> None:
+        self.restored += len(keys)
+        _list_names(bucket, keys, self.changed_keys, self.changed_items)
+
+
+def _list_names(
+    bucket: bytes,
+    keys: list[bytes],
+    plain: list[tuple[bytes, bytes]],
+    items: list[tuple[bytes, bytes, bytes]],
+) -> None:
+    room = NAMED_KEYS_MAX - len(plain) - len(items)
+    for name in (KeyName.from_stored(bucket, key) for key in keys[:room]):
+        if name.collection is None:
+            plain.append((name.bucket, name.key))
+        else:
+            items.append((name.bucket, name.collection, name.key))
 
 
 class _Bucket:
@@ -185,7 +200,9 @@ class KeyRestore:
 
     def _loader(self, name: bytes) -> ContainerLoader:
         def count(key: bytes, outcome: Loaded) -> None:
-            if outcome is Loaded.WRITTEN:
+            if outcome is Loaded.WRITTEN and self._dry_run:
+                self.counts.would_restore(name, [key])
+            elif outcome is Loaded.WRITTEN:
                 self.counts.restored += 1
             elif outcome is Loaded.SAME:
                 self.counts.unchanged += 1
@@ -255,7 +272,7 @@ class KeyRestore:
         self.counts.expired += plan["expired"]
         self.counts.skip(bucket.name, plan["skipped"])
         if self._dry_run:
-            self.counts.restored += len(plan["restored"])
+            self.counts.would_restore(bucket.name, plan["restored"])
         elif plan["restored"]:
             written = _Written(bucket, plan["restored"], plan["sibling_counts"], size)
             merge = self._requests.merge(plan["merges"]) if plan["merges"] else None

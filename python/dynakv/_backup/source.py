@@ -22,23 +22,29 @@ class Selection:
 
     buckets: frozenset[bytes] | None = None
     prefix: bytes = b""
+    keys: frozenset[bytes] | None = None
+
+    @property
+    def has_all_keys(self) -> bool:
+        return not self.prefix and self.keys is None
 
     def has_bucket(self, name: bytes) -> bool:
         return self.buckets is None or bucket_of(name) in self.buckets
 
     def has_key(self, keyspace: bytes, key: bytes) -> bool:
-        """Return whether a plain key, or the partition key of an item, has the prefix."""
-        if not self.prefix:
+        """Return whether a plain key, or the partition key of an item, is selected."""
+        if self.has_all_keys:
             return True
         name = KeyName.from_stored(keyspace, key)
-        return (name.collection or name.key).startswith(self.prefix)
+        whole = name.collection or name.key
+        return whole.startswith(self.prefix) and (self.keys is None or whole in self.keys)
 
-    def check_buckets(self, known: set[bytes]) -> None:
-        """Refuse the name of a bucket that the backup does not have: it is probably misspelt."""
+    def check_buckets(self, known: set[bytes], holder: str = "the backup") -> None:
+        """Refuse the name of a bucket that the holder does not have: it is probably misspelt."""
         if unknown := sorted((self.buckets or set()) - known):
             names = some_of([repr(name_from(name)) for name in sorted(known)], ", ")
             raise ConfigError(
-                f"the backup has no bucket {name_from(unknown[0])!r}; it has: {names or 'none'}"
+                f"{holder} has no bucket {name_from(unknown[0])!r}; it has: {names or 'none'}"
             )
 
 
@@ -83,7 +89,7 @@ def open_backup(
         raise kind(f"the backup {where} is incomplete: {some_of(missing)}. {PARTIAL_ADVICE}")
     pages = (page for chunk in chunks for page in _pages_of(backup, chunk.file))
     records: Iterator[Record] = chain.from_iterable(pages)
-    if selection.prefix:
+    if not selection.has_all_keys:
         records = (record for record in records if selection.has_key(*record[:2]))
     notes = [f"the backup began at {manifest.started_at:%Y-%m-%d %H:%M:%S} UTC"]
     notes += [f"the newer backup {each} is unfinished, and was not used" for each in newer]
@@ -92,7 +98,7 @@ def open_backup(
         manifest.settings,
         {bucket_of(chunk.bucket) for chunk in chunks},
         records,
-        None if selection.prefix else sum(chunk.keys for chunk in chunks),
+        sum(chunk.keys for chunk in chunks) if selection.has_all_keys else None,
         missing,
         notes,
     )

@@ -3,47 +3,37 @@
 from __future__ import annotations
 
 import secrets
-from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
-from dynakv import _core
 from dynakv._backup.format import (
     MANIFEST_FILE,
     STARTED_FILE,
     Chunk,
     ChunkHeader,
     Manifest,
-    Settings,
     encode_chunk,
     encode_manifest,
 )
-from dynakv._backup.quorums import raised_r
-from dynakv._backup.requests import Pending, Requests
+from dynakv._backup.reader import read_keyspace
+from dynakv._backup.requests import Requests
 from dynakv._backup.s3 import LEASE_FILE
 from dynakv._backup.storage import PARTIAL_SUFFIX
 from dynakv._backup.store import BackupStore, check_backup_name
 from dynakv._backup.stored import BackupInfo, OnProgress, StoredBackup, some_of
 from dynakv._backup.strong_reader import (
     WITHIN_PARTITION,
-    SavedPage,
     StrongReader,
-    is_read_by_partition,
 )
 from dynakv._common.exceptions import ConfigError, CorruptionError, DynakvError
-from dynakv._common.item_keys import bucket_of
-from dynakv._common.names import name_from
 from dynakv._data.requests import reworded
 
 CHUNK_BYTES = 4 << 20
 # Less than the interval of a daily schedule, whose next run should save that day's data.
 RESUME_AGE_MAX = timedelta(hours=12)
-# A node ends a page of a scan at 512 KiB of objects, so only a large object makes it larger.
-_LARGE_PAGE_BYTES = 2 << 20
-_PAGES_AHEAD = 3
 
 
 @contextmanager
@@ -137,46 +127,6 @@ class _ChunkWriter:
         self.chunks.append(chunk)
 
 
-def _read_bucket(
-    requests: Requests, bucket: bytes, after: bytes | None, r: int | None
-) -> Iterator[tuple[bytes, int, bytes]]:
-    """Yield pages of records, each with its number of keys and the last key that was read."""
-    reads: deque[tuple[list[bytes], Pending[bytes, _core.Got]]] = deque()
-    ahead = 0
-
-    def finish_oldest() -> tuple[bytes, int, bytes]:
-        nonlocal ahead
-        keys, read = reads.popleft()
-        page, count = _core.pack_records(bucket, keys, read.wait())
-        ahead = 0 if len(page) > _LARGE_PAGE_BYTES else min(ahead + 1, _PAGES_AHEAD)
-        return page, count, keys[-1]
-
-    place = _core.place_behind(bucket, after) if after else b""
-    for keys in requests.pages(bucket, place, r, precedes_gets=True):
-        if keys:
-            reads.append((keys, requests.read(bucket, keys, r)))
-        while len(reads) > ahead:
-            yield finish_oldest()
-    while reads:
-        yield finish_oldest()
-
-
-def _read_keyspace(
-    requests: Requests, strong: StrongReader, settings: Settings, name: bytes, after: bytes | None
-) -> Iterator[SavedPage]:
-    properties = settings.properties(name)
-    try:
-        if not is_read_by_partition(settings, name):
-            yield from _read_bucket(requests, name, after, raised_r(properties))
-        elif not properties.get("single_partition"):
-            yield from strong.collections(name, after)
-        elif after is None:
-            yield from strong.single_partition(name)
-    except DynakvError as error:
-        bucket = name_from(bucket_of(name))
-        raise reworded(error, f"cannot read bucket {bucket!r}: {error.message}") from None
-
-
 def write_backup(
     requests: Requests,
     backup: StoredBackup,
@@ -225,7 +175,7 @@ def _save_keys(
         for bucket in names[0 if last_bucket is None else names.index(last_bucket) :]:
             on_progress("backing up", done, None)
             after = last_key if bucket == last_bucket else None
-            for page, count, key in _read_keyspace(
+            for page, count, key in read_keyspace(
                 requests, strong, started.settings, bucket, after
             ):
                 if page:

@@ -42,6 +42,8 @@ from dynakv._admin.users import (
     users_in,
     without,
 )
+from dynakv._admin.verdict import Statuses
+from dynakv._backup.largest_keys import KeySize
 from dynakv._backup.stored import BackupInfo, OnProgress
 from dynakv._client.cancellable import run_cancellable
 from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
@@ -71,7 +73,7 @@ class AsyncAdmin:
 
     async def status(self, *, timeout: Seconds = 1.0) -> list[NodeStatus]:
         """Return the status of every member; see `Admin.status`."""
-        return await self._ask(self.layout().members, timeout)
+        return Statuses(await self._ask(self.layout().members, timeout))
 
     def layout(self) -> Layout:
         """Return the latest layout known to the client."""
@@ -305,6 +307,8 @@ class AsyncAdmin:
         partial: bool = False,
         users: bool = True,
         on_progress: OnProgress | None = None,
+        keys: Key | Iterable[Key] | None = None,
+        into: str | None = None,
     ) -> RestoreReport:
         """Restore every key of a backup that has no value now; see `Admin.restore`.
 
@@ -321,6 +325,53 @@ class AsyncAdmin:
             dry_run=dry_run,
             partial=partial,
             users=users,
+            keys=keys,
+            into=into,
+        )
+        return await run_cancellable(self._client._wakeup, work, on_progress)
+
+    async def copy_bucket(
+        self,
+        source: str,
+        target: str,
+        *,
+        overwrite: bool = False,
+        dry_run: bool = False,
+        partial: bool = False,
+        timeout: Seconds = 10.0,
+        on_progress: OnProgress | None = None,
+    ) -> RestoreReport:
+        """Copy the keys and collections of a bucket into another; see `Admin.copy_bucket`.
+
+        It runs in a thread, which also calls `on_progress`. Cancelling the task interrupts it.
+        """
+        work = partial_call(
+            Admin(self._client._connection).copy_bucket,
+            source,
+            target,
+            overwrite=overwrite,
+            dry_run=dry_run,
+            partial=partial,
+            timeout=timeout,
+        )
+        return await run_cancellable(self._client._wakeup, work, on_progress)
+
+    async def largest_keys(
+        self,
+        count: int = 10,
+        *,
+        bucket: str = "default",
+        prefix: Key = b"",
+        timeout: Seconds = 10.0,
+        on_progress: OnProgress | None = None,
+    ) -> list[KeySize]:
+        """Return the largest keys and collections of a bucket; see `Admin.largest_keys`.
+
+        It runs in a thread, which also calls `on_progress`. Cancelling the task interrupts it.
+        """
+        admin = Admin(self._client._connection)
+        work = partial_call(
+            admin.largest_keys, count, bucket=bucket, prefix=prefix, timeout=timeout
         )
         return await run_cancellable(self._client._wakeup, work, on_progress)
 

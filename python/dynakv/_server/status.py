@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import combinations
 from typing import Literal
 
@@ -12,6 +12,7 @@ from dynakv import _core
 from dynakv._common.arguments import bucket_name
 from dynakv._common.exceptions import DynakvError, NoNodesAvailable
 from dynakv._common.reading import readable
+from dynakv._common.tables import ShownAsTable
 from dynakv._core import Layout
 
 Symptom = Literal["", "unresponsive", "slow", "slow disk", "hung disk", "isolated"]
@@ -129,11 +130,11 @@ class NodeStatus:
     recovering: bool
     layout_version: int
     incarnation: int
-    connected: tuple[str, ...]
-    peers: tuple[PeerStatus, ...]
-    counters: Mapping[str, int]
-    incomplete_slots: frozenset[int] = frozenset()
-    settings: Mapping[str, str] | None = None
+    connected: tuple[str, ...] = field(repr=False)
+    peers: tuple[PeerStatus, ...] = field(repr=False)
+    counters: Mapping[str, int] = field(repr=False)
+    incomplete_slots: frozenset[int] = field(default=frozenset(), repr=False)
+    settings: Mapping[str, str] | None = field(default=None, repr=False)
     symptom: Symptom = ""
     seen_by_peers: bool = False
 
@@ -150,7 +151,7 @@ class NodeStatus:
 
 
 @dataclass(frozen=True)
-class Placement:
+class Placement(ShownAsTable):
     """The nodes responsible for a key.
 
     Parameters
@@ -172,6 +173,35 @@ class Placement:
     owners: tuple[NodeStatus, ...]
     fallbacks: tuple[NodeStatus, ...]
     others: tuple[NodeStatus, ...] = ()
+
+    def _table(self) -> tuple[str, Sequence[str], Sequence[Sequence[object]]]:
+        roles = {"owner": self.owners, "moving owner": self.others, "fallback": self.fallbacks}
+        rows = [
+            [role, node.name, node.address, state_in_words(node, node.symptom)]
+            for role, nodes in roles.items()
+            for node in nodes
+        ]
+        caption = f"Key {readable(self.key)!r} of bucket {self.bucket!r} is in slot {self.slot:,}."
+        return caption, ["role", "node", "address", "state"], rows
+
+
+def state_in_words(node: NodeStatus, symptom: str) -> str:
+    """Say in a few words how a node is, given the symptom that it or others report."""
+    if symptom and (node.state == "up" or symptom != "unresponsive"):
+        return f"sick ({symptom})"
+    if node.seen_by_peers:
+        return "up, seen by peers"
+    if node.state == "down":
+        return "down"
+    if node.corrupt_files:
+        return "corrupt data"
+    if node.counters.get("node.disk_full"):
+        return "disk full"
+    if node.recovering:
+        return "recovering"
+    if node.counters.get("strong_partitions_behind"):
+        return "up, catching up"
+    return "ready" if node.ready else "up, not ready"
 
 
 def node_status(member: _core.Member, outcome: _core.StatusFields | DynakvError) -> NodeStatus:

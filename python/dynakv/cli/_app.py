@@ -33,6 +33,7 @@ from dynakv.cli import (
     _serve,
     _shell,
     _sim,
+    _status,
     _typed,
     _up,
     _users,
@@ -95,7 +96,7 @@ app.add_typer(_certs.app, name="certs", rich_help_panel=_RUN)
 app.add_typer(_users.app, name="user", rich_help_panel=_RUN)
 app.add_typer(_config.app, name="config", rich_help_panel=_RUN)
 app.command(rich_help_panel=_RUN)(_cluster.doctor)
-app.command(rich_help_panel=_LOOK)(_cluster.status)
+app.command(rich_help_panel=_LOOK)(_status.status)
 app.command(rich_help_panel=_LOOK)(_watch.top)
 app.command(rich_help_panel=_LOOK)(_watch.events)
 app.command(rich_help_panel=_LOOK)(_cluster.ring)

@@ -18,6 +18,7 @@ from dynakv._common.names import name_bytes
 from dynakv._common.reading import by_name, counted
 from dynakv.cli._connecting import connect
 from dynakv.cli._errors import FAILED, reports_errors
+from dynakv.cli._keep import copy
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._progress import Progress
@@ -25,7 +26,7 @@ from dynakv.cli._recount import recount
 
 __all__ = ["app", "stats_if_available"]
 
-app = typer.Typer(help="List, configure, clear and drop buckets.", no_args_is_help=True)
+app = typer.Typer(help="List, configure, copy, clear and drop buckets.", no_args_is_help=True)
 
 _LOOK_EVERY_S = 0.05
 
@@ -265,6 +266,7 @@ def accept_loss(
         _report(client, client.admin.accept_loss(bucket, timeout=timeout), timeout, as_json=as_json)
 
 
+app.command("copy")(copy)
 app.command("recount")(recount)
 
 

@@ -13,6 +13,7 @@ import dynakv
 from dynakv._common.escapes import printable, quoted
 from dynakv._common.reading import counted
 from dynakv._import.typed_json import printed_value
+from dynakv.cli._bucket_hints import hint_at_empty_bucket
 from dynakv.cli._buckets import stats_if_available
 from dynakv.cli._connecting import connect
 from dynakv.cli._durations import parse_duration
@@ -171,6 +172,7 @@ def get(
             print_data(_result_data(found))
         elif not found.exists:
             say(f"dynakv: {quoted(found.key)} has no value", stderr=True)
+            hint_at_empty_bucket(client, bucket)
         elif siblings or found.in_conflict:
             show_siblings(found)
         else:

@@ -119,7 +119,7 @@ def reports_errors(command: Callable[Parameters, None]) -> Callable[Parameters, 
     @functools.wraps(command)
     def wrapped(*args: Parameters.args, **kwargs: Parameters.kwargs) -> None:
         try:
-            for option in kwargs.keys() & {"bucket", "buckets"}:
+            for option in kwargs.keys() & {"bucket", "buckets", "into"}:
                 kwargs[option] = _stored_names(kwargs[option])
             command(*args, **kwargs)
         except DynakvError as error:

@@ -1,28 +1,35 @@
-"""backup and restore."""
+"""backup, restore and bucket copy."""
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
-from dynakv import BackupStore, DynakvError, RestoreReport
+from dynakv import BackupStore, DynakvError
+from dynakv._admin.backup_admin import NO_SNAPSHOT
 from dynakv._admin.snapshot_source import is_snapshot
-from dynakv._common.escapes import quoted
-from dynakv._common.reading import by_name, counted
+from dynakv._common.reading import by_name
 from dynakv.cli._backups import Endpoint, info_as_data, summary_of
 from dynakv.cli._connecting import connect
-from dynakv.cli._encodings import bytes_as_data, text_as_bytes
+from dynakv.cli._encodings import text_as_bytes
 from dynakv.cli._errors import FAILED, error_as_data, reports_errors
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._progress import Progress
+from dynakv.cli._restore_report import early_warnings, print_report
 
-__all__ = ["backup", "restore"]
+__all__ = ["backup", "copy", "restore"]
 
 _SNAPSHOT_TIMEOUT_S = 600.0
 _REQUEST_TIMEOUT_S = 10.0
-_SKIPPED_SHOWN = 5
+
+_DryRun = Annotated[
+    bool,
+    typer.Option(
+        "--dry-run", help="Change nothing, and name the first 100 keys that would change."
+    ),
+]
 
 
 def _print_snapshots(made: dict[str, str | DynakvError], *, as_json: bool) -> None:
@@ -109,41 +116,6 @@ def backup(
         say(f"dynakv: warning: {warning}", stderr=True)
 
 
-def _report_as_data(report: RestoreReport) -> dict[str, Any]:
-    skipped = [
-        bytes_as_data("bucket", bucket) | bytes_as_data("key", key)
-        for bucket, key in report.skipped_keys
-    ]
-    items = [
-        bytes_as_data("bucket", bucket)
-        | bytes_as_data("collection", collection)
-        | bytes_as_data("key", key)
-        for bucket, collection, key in report.skipped_items
-    ]
-    return {"keys": int(report), **vars(report), "skipped_keys": skipped, "skipped_items": items}
-
-
-def _print_report(report: RestoreReport) -> None:
-    verb = "would restore" if report.dry_run else "restored"
-    say(
-        f"{verb} {counted(report.restored, 'key')}; {report.unchanged:,} unchanged, "
-        f"{report.skipped:,} skipped, {report.expired:,} expired"
-    )
-    if report.skipped:
-        shown = [*report.skipped_keys, *report.skipped_items][:_SKIPPED_SHOWN]
-        names = ", ".join("/".join(map(quoted, parts)) for parts in shown)
-        more = ", ..." if report.skipped > len(shown) else ""
-        say(f"skipped keys keep their newer values, which --overwrite replaces: {names}{more}")
-    if report.users == "restored":
-        say(f"{verb} the users")
-    if len(report.sources) == 1:
-        say(f"source: {report.sources[0]}")
-    for note in report.notes:
-        say(f"note: {note}")
-    for missing in report.missing:
-        say(f"dynakv: warning: the restore is partial: {missing}", stderr=True)
-
-
 @reports_errors
 def restore(
     backups: Annotated[
@@ -164,12 +136,28 @@ def restore(
     prefix: Annotated[
         str,
         typer.Option(
-            "--prefix", metavar="TEXT", help="Only keys and partition keys that begin with it."
+            "--prefix",
+            metavar="TEXT",
+            help="Only keys and partition keys that begin with it: ann also selects anna.",
         ),
     ] = "",
-    dry_run: Annotated[
-        bool, typer.Option("--dry-run", help="Change nothing, and report what would happen.")
-    ] = False,
+    keys: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--key",
+            metavar="KEY",
+            help="Only exactly this key or collection; can be repeated. Needs one --bucket.",
+        ),
+    ] = None,
+    into: Annotated[
+        str | None,
+        typer.Option(
+            "--into",
+            metavar="BUCKET",
+            help="Write to this bucket instead, without users or defaults. Needs one --bucket.",
+        ),
+    ] = None,
+    dry_run: _DryRun = False,
     partial: Annotated[
         bool, typer.Option("--partial", help="Accept an incomplete or damaged backup.")
     ] = False,
@@ -189,19 +177,61 @@ def restore(
     source: BackupStore | list[str] = backups
     if len(backups) == 1 and not is_snapshot(backups[0]):
         source = BackupStore(backups[0], endpoint_url=endpoint_url)
-    with connect(at, timeout, sessions=False) as client, Progress("verifying") as progress:
+    with (
+        connect(at, timeout, sessions=False) as client,
+        Progress("verifying") as progress,
+        early_warnings() as said,
+    ):
         report = client.admin.restore(
             source,
             timeout=timeout,
             overwrite=overwrite,
             buckets=buckets or None,
             prefix=text_as_bytes(prefix),
+            keys=[text_as_bytes(key) for key in keys] if keys else None,
+            into=into,
             dry_run=dry_run,
             partial=partial,
             users=not no_users,
             on_progress=progress.step,
         )
-    if as_json:
-        print_data(_report_as_data(report))
-    else:
-        _print_report(report)
+    print_report(report, "restore", said, as_json=as_json)
+
+
+@reports_errors
+def copy(
+    bucket: Annotated[str, typer.Argument(metavar="FROM", help="The bucket to read.")],
+    into: Annotated[str, typer.Argument(metavar="TO", help="The bucket to write.")],
+    *,
+    overwrite: Annotated[
+        bool, typer.Option("--overwrite", help="Also replace keys that have other values in TO.")
+    ] = False,
+    dry_run: _DryRun = False,
+    partial: Annotated[
+        bool, typer.Option("--partial", help="Succeed although TO cannot hold some keys.")
+    ] = False,
+    at: At = "127.0.0.1:7400",
+    timeout: Timeout = _REQUEST_TIMEOUT_S,
+    as_json: Json = False,
+) -> None:
+    """Copy the keys and collections of a bucket into another, with siblings and expiries.
+
+    The copy is not a snapshot. A new bucket TO gets the properties of FROM. To change the conflict
+    mode, create TO first; the command then says beforehand what that loses.
+    """
+    with (
+        connect(at, timeout, sessions=False) as client,
+        Progress("copying") as progress,
+        early_warnings() as said,
+    ):
+        say(f"note: {NO_SNAPSHOT}", stderr=True)
+        report = client.admin.copy_bucket(
+            bucket,
+            into,
+            overwrite=overwrite,
+            dry_run=dry_run,
+            partial=partial,
+            timeout=timeout,
+            on_progress=progress.step,
+        )
+    print_report(report, "copy", [NO_SNAPSHOT, *said], as_json=as_json)

@@ -9,13 +9,15 @@ from typing import Annotated, Any
 import typer
 
 import dynakv
-from dynakv._common.escapes import is_plain
+from dynakv._common.escapes import is_plain, quoted
+from dynakv._common.reading import counted
 from dynakv._import.typed_json import printed_value
+from dynakv.cli._bucket_hints import hint_at_collections, hint_at_empty_bucket
 from dynakv.cli._connecting import connect
 from dynakv.cli._encodings import bytes_as_data, expiry_as_data, text_as_bytes
 from dynakv.cli._errors import reports_errors
 from dynakv.cli._options import At, Json, Null, Timeout
-from dynakv.cli._output import print_data, print_fields, say, writes_utf8
+from dynakv.cli._output import print_data, print_fields, print_table, say, writes_utf8
 from dynakv.cli._progress import Progress
 from dynakv.cli._quorums import ReadQuorum, as_quorum
 
@@ -61,6 +63,22 @@ def print_key(found: dynakv.GetResult[bytes], *, values: bool, null: bool) -> No
         print_fields(found.key, *raws, null=null)
 
 
+def _print_sizes(bucket: str, sizes: list[dynakv.KeySize], *, as_json: bool) -> None:
+    if as_json:
+        keys = [bytes_as_data("key", it.key) | {"size": it.size, "items": it.items} for it in sizes]
+        print_data({"bucket": bucket, "keys": keys})
+    elif sizes:
+        rows = [
+            [
+                f"{it.size:,}",
+                quoted(it.key),
+                "" if it.items is None else f"collection of {counted(it.items, 'item')}",
+            ]
+            for it in sizes
+        ]
+        print_table([">bytes", "key", ""], rows)
+
+
 @reports_errors
 def scan(
     prefix: Annotated[
@@ -91,6 +109,15 @@ def scan(
     siblings: Annotated[
         bool, typer.Option("--siblings", help="List only keys with several concurrent values.")
     ] = False,
+    largest: Annotated[
+        int | None,
+        typer.Option(
+            "--largest",
+            metavar="N",
+            min=1,
+            help="Read the whole bucket, and list its N largest keys and collections.",
+        ),
+    ] = None,
     r: ReadQuorum = None,
     null: Null = False,
     at: At = "127.0.0.1:7400",
@@ -105,6 +132,23 @@ def scan(
     if null and as_json:
         raise typer.BadParameter("-0 and --json are mutually exclusive")
     behind = start_key(after, after_base64)
+    if largest is not None:
+        if behind is not None or values or siblings or null or r is not None:
+            raise typer.BadParameter(
+                "--largest cannot be combined with --after, --values, --siblings, --r or -0"
+            )
+        with connect(at, timeout, sessions=False) as client, Progress("reading") as progress:
+            sizes = client.admin.largest_keys(
+                largest,
+                bucket=bucket,
+                prefix=text_as_bytes(prefix),
+                timeout=timeout,
+                on_progress=progress.step,
+            )
+            if not sizes:
+                hint_at_empty_bucket(client, bucket)
+        _print_sizes(bucket, sizes, as_json=as_json)
+        return
     with connect(at, timeout) as client:
         found = client.bucket(bucket).scan(
             text_as_bytes(prefix), after=behind, siblings=siblings, r=as_quorum(r), timeout=timeout
@@ -118,6 +162,9 @@ def scan(
             else:
                 print_key(each, values=values, null=null)
         has_more = next(found, None) is not None
+        is_empty = not last and behind is None and not siblings
+        if is_empty and not hint_at_collections(client, bucket):
+            hint_at_empty_bucket(client, bucket)
     if as_json:
         more = bytes_as_data("after", last) if has_more else {}
         print_data({"bucket": bucket, "keys": shown, **more})

@@ -8,9 +8,10 @@ from typing import Any
 from dynakv._admin.ownership import Ownership, fair_shares, ownership
 from dynakv._common.arguments import bucket_name
 from dynakv._common.reading import counted
-from dynakv.viz._figure import Figure, table
+from dynakv._common.tables import table
+from dynakv.viz._figure import Figure
 from dynakv.viz._lanes import tick_step
-from dynakv.viz._sources import layout_of, members_of
+from dynakv.viz._sources import ITS_BUCKET, bucket_for, layout_of, members_of
 from dynakv.viz._style import BAD, LINK, WARN, WIDTH, label, marker, page, text_class
 from dynakv.viz._svg import Element, group
 
@@ -18,7 +19,7 @@ _BARS_MAX = 32
 _COLUMNS = 40
 
 
-def balance(source: object, *, bucket: str = "default") -> Figure:
+def balance(source: object, *, bucket: str = ITS_BUCKET) -> Figure:
     """Draw the number of slot replicas on each node against its fair share.
 
     A node's fair share is proportional to its capacity. More than 32 nodes are drawn as a
@@ -29,9 +30,9 @@ def balance(source: object, *, bucket: str = "default") -> Figure:
     ----------
     source : LocalCluster, Client, Bucket, Simulation or Layout
     bucket : str
-        The bucket whose replication factor N determines the number of owners.
+        The bucket that determines the owners. Default: that of a handle, or else "default".
     """
-    layout = layout_of(source)
+    layout, bucket = layout_of(source), bucket_for(source, bucket)
     owned = ownership(layout, bucket_name(bucket))
     shares = fair_shares({member.name: member.capacity for member in layout.members}, owned.read)
     total = owned.read.total()

@@ -13,7 +13,7 @@ import ipywidgets as widgets
 from dynakv._common.arguments import encode_key
 from dynakv._common.exceptions import DynakvError
 from dynakv.viz._network import network
-from dynakv.viz._replicas import replicas
+from dynakv.viz._replicas import replicas_figure
 from dynakv.viz._ring import ring
 from dynakv.viz._scenario import SIDES, Scenario, Side
 from dynakv.viz._style import WIDTH
@@ -24,6 +24,8 @@ from dynakv.viz._versions import versions
 _LOG_LINES = 5
 _LINE_MAX = 300
 _STEPS_S = (0.1, 1, 10)
+# Together they fit a notebook in a window of 1440 pixels, beside the file browser.
+_CONTROLS_WIDTH, _REPLICAS_WIDTH = 530, 460
 
 
 def _text(text: str) -> str:
@@ -47,26 +49,28 @@ class Controls:
         self._scenario, self._sim = scenario, scenario.sim
         self._is_acting = False
         self._problem = ""
-        self._drawn_ring: tuple[int, str] | None = None
+        self._drawn_ring: object = None
         self._power: list[Any] = []
         self._on_right: list[Any] = []
         self._nodes, self._sides = widgets.HBox(), widgets.HBox()
         self._nodes.layout.flex_flow = self._sides.layout.flex_flow = "row wrap"
-        self._key = _narrow(widgets.Text, "key", 220, value=scenario.key, continuous_update=False)
+        self._key = _narrow(widgets.Text, "key", 130, value=scenario.key, continuous_update=False)
         self._key.observe(lambda _: self._act(lambda: None), "value")
         self._r, self._w = self._quorum("r"), self._quorum("w")
         self._cut = self._button("Cut", self._cut_network)
         self._heal = self._button("Heal", scenario.heal)
         self._status = widgets.HTML()
         # Figures wrap instead of shrinking, which would make their labels too small to read.
-        figures = [widgets.HTML(layout={"flex": f"0 0 {WIDTH}px"}) for _ in range(3)]
-        self._network, self._replicas, self._ring = figures
+        self._network, self._ring, self._replicas = (
+            widgets.HTML(layout={"flex": f"0 0 {width}px"})
+            for width in (WIDTH, WIDTH, _REPLICAS_WIDTH)
+        )
         self._details = widgets.Accordion(
             [widgets.HTML() for _ in range(3)], titles=("Versions", "Timeline", "Export as a test")
         )
         self._details.observe(lambda _: self.follow(), "selected_index")
         steps = (self._button(f"+{s:g} s", partial(scenario.advance, s)) for s in _STEPS_S)
-        self.root = widgets.VBox(
+        controls = widgets.VBox(
             [
                 _row("Nodes", self._nodes, self._button("Add a node", scenario.add_node)),
                 _row("On the right", self._sides, self._cut, self._heal),
@@ -74,9 +78,15 @@ class Controls:
                 *(self._client_row(side) for side in SIDES),
                 _row("Time", *steps),
                 self._status,
-                widgets.HBox(figures, layout={"flex_flow": "row wrap"}),
-                self._details,
-            ]
+            ],
+            layout={"flex": f"1 1 {_CONTROLS_WIDTH}px", "max_width": f"{WIDTH}px"},
+        )
+        rows = (
+            [controls, self._replicas.add_class("dynakv-replicas")],
+            [self._network, self._ring],
+        )
+        self.root = widgets.VBox(
+            [*(widgets.HBox(row, layout={"flex_flow": "row wrap"}) for row in rows), self._details]
         ).add_class("dynakv-playground")
         self.follow()
 
@@ -84,11 +94,11 @@ class Controls:
         properties = self._sim.layout.properties(self._scenario.bucket.encode())
         sizes = [(str(size), size) for size in range(1, properties["n"] + 1)]
         options = [(f"default ({properties[name]})", 0), *sizes]
-        return _narrow(widgets.Dropdown, name.upper(), 150, options=options)
+        return _narrow(widgets.Dropdown, name.upper(), 135, options=options)
 
     def _client_row(self, side: Side) -> Any:
         scenario, r, w = self._scenario, self._r, self._w
-        value = _narrow(widgets.Text, "value", 220, value="milk" if side == "left" else "eggs")
+        value = _narrow(widgets.Text, "value", 130, value="milk" if side == "left" else "eggs")
         actions: dict[str, Callable[[], object]] = {
             "Put": lambda: scenario.put(value.value, side=side, w=w.value or None),
             "Get": lambda: scenario.get(side=side, r=r.value or None),
@@ -138,8 +148,10 @@ class Controls:
         scenario, sim = self._scenario, self._sim
         self._draw_nodes()
         self._network.value = network(scenario)
-        self._replicas.value = replicas(sim, scenario.key, bucket=scenario.bucket).svg()
-        if self._drawn_ring != (shown := (sim.layout.version, scenario.key)):
+        key = encode_key(scenario.key)
+        self._replicas.value = replicas_figure(sim, key, scenario.bucket, _REPLICAS_WIDTH).svg()
+        states = [node.state for node in sim.nodes]
+        if self._drawn_ring != (shown := (sim.layout.version, scenario.key, states)):
             self._drawn_ring = shown
             self._ring.value = ring(sim, bucket=scenario.bucket, keys=[scenario.key]).svg()
         if (index := self._details.selected_index) is not None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import copy
 import json
 import os
-from collections.abc import Sequence
 from html import escape
 from pathlib import Path
 from typing import Any
@@ -94,30 +93,3 @@ class Figure:
 
     def __str__(self) -> str:
         return self._text
-
-
-def table(heading: Sequence[str], rows: Sequence[Sequence[object]], *, limit: int = 60) -> str:
-    """Return aligned columns; rows beyond the limit are counted, not shown.
-
-    Examples
-    --------
-    >>> print(table(["node", "slots"], [["n0", 5461], ["n10", 5462]]))
-    node  slots
-    n0    5461
-    n10   5462
-    """
-    shown = [[_cell(cell) for cell in row] for row in rows[:limit]]
-    lines = [list(heading), *shown]
-    widths = [max(len(line[i]) for line in lines) for i in range(len(heading))]
-    text = "\n".join(
-        "  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip()
-        for line in lines
-    )
-    if len(rows) > limit:
-        text += f"\n… and {len(rows) - limit:,} more"
-    return text
-
-
-def _cell(value: object) -> str:
-    text = f"{value:.3f}" if isinstance(value, float) else str(value)
-    return " ".join(text.split()) if text else "-"

@@ -6,8 +6,9 @@ from collections import defaultdict
 from typing import Any
 
 from dynakv._common.reading import counted
+from dynakv._common.tables import table
 from dynakv._sim.sim_client import SimEvent
-from dynakv.viz._figure import Figure, table
+from dynakv.viz._figure import Figure
 from dynakv.viz._lanes import LEFT, RIGHT, Axis, lane_lines
 from dynakv.viz._sources import natural
 from dynakv.viz._style import BAD, GOOD, NEUTRAL, WARN, cross, label, marker, page, text_width

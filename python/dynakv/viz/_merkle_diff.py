@@ -8,7 +8,8 @@ from dynakv._admin.merkle import SlotComparison
 from dynakv._admin.verify import UnevenKey
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._common.reading import readable
-from dynakv.viz._figure import Figure, table
+from dynakv._common.tables import table
+from dynakv.viz._figure import Figure
 from dynakv.viz._style import LINK, NEUTRAL, SPECIAL, WARN, WIDTH, label, page, text_class
 from dynakv.viz._svg import Element, group
 

@@ -6,15 +6,17 @@ from collections import Counter
 from typing import Any
 
 from dynakv._common.reading import counted
-from dynakv.viz._figure import Figure, table
-from dynakv.viz._sources import layout_of, natural, owners_of_slots
+from dynakv._common.tables import table
+from dynakv._data.requests import BucketBase
+from dynakv.viz._figure import Figure
+from dynakv.viz._sources import ITS_BUCKET, bucket_for, layout_of, natural, owners_of_slots
 from dynakv.viz._style import GOOD, WARN, WIDTH, label, page
 from dynakv.viz._svg import Element, group
 
 _BARS_MAX = 32
 
 
-def moves(before: object, after: object, *, bucket: str = "default") -> Figure:
+def moves(before: object, after: object, *, bucket: str = ITS_BUCKET) -> Figure:
     """Draw the slot replicas that each node gains and loses between two layouts.
 
     The theoretical minimum is the sum of the increases in the nodes' slot counts: any layout with
@@ -26,7 +28,7 @@ def moves(before: object, after: object, *, bucket: str = "default") -> Figure:
     before, after : LocalCluster, Client, Bucket, Simulation or Layout
         To preview a join, pass ``dynakv.Layout([*before.members, new])`` as `after`.
     bucket : str
-        The bucket whose replication factor N determines the number of owners.
+        The bucket that determines the owners. Default: that of a handle, or else "default".
 
     Examples
     --------
@@ -37,6 +39,7 @@ def moves(before: object, after: object, *, bucket: str = "default") -> Figure:
     >>> data["moved"] >= data["least"] > 0
     True
     """
+    bucket = bucket_for(before if isinstance(before, BucketBase) else after, bucket)
     old = owners_of_slots(layout_of(before), bucket)
     new = owners_of_slots(layout_of(after), bucket)
     gained: Counter[str] = Counter()

@@ -23,13 +23,16 @@ class Placement:
     key: str | None = None
 
 
-def placement(layout: LayoutLike, owned: Ownership, key: Key, bucket: str) -> Placement:
-    """Return where a key is stored."""
-    hashed = encoded = encode_key(key)
+def placement(
+    layout: LayoutLike, owned: Ownership, key: Key, bucket: str, collection: bytes | None
+) -> Placement:
+    """Return where a key is stored, or an item of the collection."""
+    hashed = encoded = collection or encode_key(key)
     if isinstance(layout, Layout):
         hashed = layout._hashed_key(encoded, bucket_name(bucket))
     slot = layout.slot(hashed)
     owners = layout.owners(encoded, bucket_name(bucket))
     others = owned.others[slot] if owned.is_moving else ()
     fallbacks = [name for name in layout.walk(hashed) if name not in (*owners, *others)]
-    return Placement(slot, owners, others, fallbacks, readable(encoded))
+    name = "/".join(map(readable, filter(None, (collection, encode_key(key)))))
+    return Placement(slot, owners, others, fallbacks, name)

@@ -7,11 +7,15 @@ from typing import Any
 from dynakv._admin.ownership import ownership
 from dynakv._common.arguments import bucket_name, encode_key
 from dynakv._common.reading import counted, readable
-from dynakv.viz._figure import Figure, table
+from dynakv._common.tables import table
+from dynakv.viz._figure import Figure
 from dynakv.viz._placement import placement
 from dynakv.viz._sources import (
+    ITS_BUCKET,
     SLOT_COUNT,
     Key,
+    bucket_for,
+    collection_of,
     layout_of,
     members_of,
     owners_of_slots,
@@ -26,7 +30,7 @@ _CARDS = 6  # in a row
 _ROLE_LABELS = {"coming": "new owner", "going": "old owner"}
 
 
-def preference(source: object, key: Key, *, bucket: str = "default") -> Figure:
+def preference(source: object, key: Key, *, bucket: str = ITS_BUCKET) -> Figure:
     """Draw a key's preference list: its slot on the ring, its owners and its fallbacks.
 
     With a cluster, client or simulation as the source, the figure also shows the current state of
@@ -38,9 +42,9 @@ def preference(source: object, key: Key, *, bucket: str = "default") -> Figure:
     source : LocalCluster, Client, Bucket, Simulation or Layout
     key : str or bytes
     bucket : str
-        The bucket whose replication factor N determines the number of owners.
+        The bucket that determines the owners. Default: that of a handle, or else "default".
     """
-    layout = layout_of(source)
+    layout, bucket = layout_of(source), bucket_for(source, bucket)
     encoded = encode_key(key)
     named = readable(encoded)
     members = {member.name: member for member in members_of(layout)}
@@ -50,12 +54,12 @@ def preference(source: object, key: Key, *, bucket: str = "default") -> Figure:
         nothing: dict[str, Any] = {"figure": "preference", "key": named, "slot": None, "walk": []}
         return Figure("no members", root, "The cluster has no members.", nothing)
     owned = ownership(layout, bucket_name(bucket))
-    placed = placement(layout, owned, encoded, bucket)
+    placed = placement(layout, owned, encoded, bucket, collection_of(source))
     slot, owners, others, fallbacks = placed.slot, placed.owners, placed.others, placed.fallbacks
     roles = dict.fromkeys(owners, "owner")
     roles |= dict.fromkeys(others, "coming" if layout.stage == "moving" else "going")
     roles |= dict.fromkeys(fallbacks, "fallback")
-    states = states_of(source, encoded, bucket)
+    states = states_of(source)
     data: dict[str, Any] = {
         "figure": "preference",
         "key": named,

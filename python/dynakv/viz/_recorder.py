@@ -19,6 +19,7 @@ from dynakv._values.results import GetResult, PutResult, StandIn
 from dynakv._values.siblings import Dot
 
 B = TypeVar("B", bound=Bucket[Any])
+_Who = tuple[str, str]  # the names of a client and its bucket
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +53,7 @@ class Recorded:
         The fallback nodes that stored a hint, each with the unavailable owner that it is for.
     action, result, token, ttl
         Of a simulation's operation; see `dynakv.sim.Operation`.
+    bucket : str
     """
 
     began: float
@@ -71,6 +73,7 @@ class Recorded:
     result: str = ""
     token: int | None = None
     ttl: float | None = None
+    bucket: str = "default"
 
 
 class Recorder:
@@ -113,17 +116,18 @@ class Recorder:
             raise ArgumentTypeError(
                 f"a recorder watches a Client or Bucket, not {type(client).__name__}"
             )
+        who = name, client.name
         for verb in ("get", "put", "delete"):
-            setattr(client, verb, self._recording(getattr(client, verb), verb, name))
+            setattr(client, verb, self._recording(getattr(client, verb), verb, who))
         for verb in ("get", "put"):
             step = f"_update_{verb}"
-            setattr(client, step, self._recording(getattr(client, step), verb, name))
+            setattr(client, step, self._recording(getattr(client, step), verb, who))
             if hasattr(client, f"start_{verb}"):
                 start = getattr(client, f"start_{verb}")
-                setattr(client, f"start_{verb}", self._starting(start, verb, name))
+                setattr(client, f"start_{verb}", self._starting(start, verb, who))
         return client
 
-    def _recording(self, function: Callable[..., Any], verb: str, name: str) -> Callable[..., Any]:
+    def _recording(self, function: Callable[..., Any], verb: str, who: _Who) -> Callable[..., Any]:
         @functools.wraps(function)
         def recorded(key: Any, *arguments: Any, **options: Any) -> Any:
             began = self._clock()
@@ -131,14 +135,14 @@ class Recorder:
             try:
                 result = function(key, *arguments, **options)
             except DynakvError as error:
-                self._add(name, verb, began, key, value, error)
+                self._add(who, verb, began, key, value, error)
                 raise
-            self._add(name, verb, began, key, value, result)
+            self._add(who, verb, began, key, value, result)
             return result
 
         return recorded
 
-    def _starting(self, function: Callable[..., Any], verb: str, name: str) -> Callable[..., Any]:
+    def _starting(self, function: Callable[..., Any], verb: str, who: _Who) -> Callable[..., Any]:
         @functools.wraps(function)
         def started(key: Any, *arguments: Any, **options: Any) -> Any:
             began = self._clock()
@@ -150,9 +154,9 @@ class Recorder:
                 try:
                     result = take()
                 except DynakvError as error:
-                    self._add(name, verb, began, key, value, error)
+                    self._add(who, verb, began, key, value, error)
                     raise
-                self._add(name, verb, began, key, value, result)
+                self._add(who, verb, began, key, value, result)
                 return result
 
             pending._take = recorded
@@ -161,9 +165,10 @@ class Recorder:
         return started
 
     def _add(
-        self, name: str, verb: str, began: float, key: Any, value: object, result: object
+        self, who: _Who, verb: str, began: float, key: Any, value: object, result: object
     ) -> None:
-        fields: dict[str, Any] = {"outcome": "ok", "value": value}
+        name, bucket = who
+        fields: dict[str, Any] = {"outcome": "ok", "value": value, "bucket": bucket}
         if isinstance(result, PutResult):
             fields |= {"dot": result.dot, "context": result.context, "acked": result.acked}
             fields["hinted"] = result.hinted
@@ -222,4 +227,5 @@ def operation_of(item: object) -> Recorded | None:
         result=item.result,
         token=item.token,
         ttl=item.ttl,
+        bucket=item.bucket,
     )

@@ -1,51 +1,118 @@
-"""One key on every node of a simulation: its versions, and the hints that wait."""
+"""One key on every node: its versions, and the hints that wait."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Any
 
+from dynakv._admin.holdings import Holding, holdings
+from dynakv._admin.ownership import ownership
 from dynakv._common.arguments import bucket_name, encode_key
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._common.reading import counted, readable
+from dynakv._common.tables import table
 from dynakv._sim.operation_words import contents
 from dynakv._sim.simulation import Simulation
+from dynakv._values.differences import differing_paths, field_texts
 from dynakv._values.results import GetResult
-from dynakv.viz._figure import Figure, table
-from dynakv.viz._sources import Key
+from dynakv.viz._figure import Figure
+from dynakv.viz._placement import placement
+from dynakv.viz._sources import (
+    ITS_BUCKET,
+    Key,
+    bucket_for,
+    collection_of,
+    connection_of,
+    layout_of,
+    members_of,
+    natural,
+)
 from dynakv.viz._style import WIDTH, color, cross, label, member_marker, page
 from dynakv.viz._svg import Element, group
 
 _ROWS_MAX = 24  # in a larger cluster, nodes that have nothing to do with the key are omitted
 _BOXES_MAX = 4
+_FIELDS_MAX, _LISTED_MAX = 3, 8
 _TOP, _PITCH = 84.0, 46.0
-_VERSIONS_X, _HINTS_X = 150.0, 500.0
 
 Row = dict[str, Any]
 
 
-def replicas(sim: Simulation, key: Key, *, bucket: str = "default") -> Figure:
+def replicas(sim: object, key: Key, *, bucket: str = ITS_BUCKET) -> Figure:
     """Draw the versions of a key that each node has stored, and the hints that it keeps.
 
-    A version has the same colour wherever it is stored. Drawing does not affect the run.
+    A version has the same colour wherever it is stored. Of JSON objects, the fields in which they
+    differ are shown. Looking repairs nothing, and does not affect a simulation's run.
 
     Parameters
     ----------
-    sim : Simulation
+    sim : Simulation, LocalCluster, Client, Bucket or Collection
+        Real nodes are asked one by one, and those that do not answer within two seconds are marked.
     key : str or bytes
     bucket : str
+        Default: that of a handle, or else "default".
+
+    Raises
+    ------
+    AuthError
+        Without the right to read the bucket.
+
+    Examples
+    --------
+    >>> kv = cluster.client()
+    >>> _ = kv.put("tea", b"green", w="all")
+    >>> replicas(kv, "tea").data()["agree"]
+    True
     """
-    if not isinstance(sim, Simulation):
-        raise ArgumentTypeError(f"replicas needs a Simulation, not {type(sim).__name__}")
-    rows = _rows(sim, encode_key(key), bucket)
-    named = readable(encode_key(key))
-    owners = [row["versions"] for row in rows if row["role"].startswith("owner")]
-    agree = all(each == owners[0] for each in owners)
-    title = f"Replicas of {named} at {sim.now:.2f} s"
-    words = "The owners agree." if agree else "The owners differ."
+    return replicas_figure(sim, encode_key(key), bucket_for(sim, bucket), WIDTH)
+
+
+def replicas_figure(source: object, key: bytes, bucket: str, width: int) -> Figure:
+    """See `replicas`."""
+    states: dict[str, str]
+    if isinstance(source, Simulation):
+        held = _simulated(source, key, bucket)
+        states, at = {node.name: node.state for node in source.nodes}, source.now
+    else:
+        with connection_of(source) as connection:
+            if connection is None:
+                raise ArgumentTypeError(
+                    "replicas needs a Simulation, LocalCluster, Client or Bucket, "
+                    f"not {type(source).__name__}"
+                )
+            held = holdings(connection, bucket, collection_of(source), key)
+        held.sort(key=lambda each: natural(each.node))
+        states, at = {each.node: each.problem or "running" for each in held}, None
+    layout = layout_of(source)
+    owned = ownership(layout, bucket_name(bucket))
+    place = placement(layout, owned, key, bucket, collection_of(source))
+    names = [member.name for member in members_of(layout)]
+    roles = dict.fromkeys(names, "fallback")
+    roles |= dict.fromkeys(place.others, "new owner" if layout.stage == "moving" else "old owner")
+    roles |= {name: f"owner {i}" for i, name in enumerate(place.owners, 1)}
+    differing = _differing_fields(held)
+    rows: list[Row] = [
+        {
+            "node": each.node,
+            "index": number if at is not None else names.index(each.node),
+            "role": roles.get(each.node, "not a member"),
+            "state": states[each.node],
+            "versions": _versions(each.stored, differing),
+            "hints": [{"owner": to, "versions": _versions(it, differing)} for to, it in each.hints],
+            "other_hints": each.other_hints,
+        }
+        for number, each in enumerate(held)
+    ]
+    unknown = [each.node for each in held if each.problem and each.node in place.owners]
+    known = [r["versions"] for r in rows if r["node"] in place.owners and r["node"] not in unknown]
+    agree = all(each == known[0] for each in known)
+    words = f"The owners{' that answer' if unknown else ''} {'agree' if agree else 'differ'}."
+    words = words if known else "No owner answers."
     words += f" Waiting: {counted(sum(len(row['hints']) for row in rows), 'hint')} for this key."
-    data = {"figure": "replicas", "key": named, "at": sim.now, "agree": agree, "nodes": rows}
+    title = f"Replicas of {place.key}" + ("" if bucket == "default" else f" in bucket {bucket}")
+    title += "" if at is None else f" at {at:.2f} s"
+    data = {"figure": "replicas", "key": place.key, "at": at, "agree": agree and not unknown}
     shown = rows
     if len(rows) > _ROWS_MAX:
         shown = [r for r in rows if r["role"].startswith("owner") or r["versions"] or r["hints"]]
@@ -55,44 +122,41 @@ def replicas(sim: Simulation, key: Key, *, bucket: str = "default") -> Figure:
         for row in shown
     ]
     text = f"{title}\n{words}\n\n" + table(["node", "role", "state", "versions", "hints"], lines)
-    return Figure(title, _draw(title, words, shown), text, data)
+    return Figure(title, _draw(title, words, shown, width), text, data | {"nodes": rows})
 
 
-def _versions(stored: GetResult[bytes] | None) -> list[dict[str, str]]:
+def _simulated(sim: Simulation, key: bytes, bucket: str) -> list[Holding]:
+    name, hints = (readable(bucket_name(bucket)), None, key), sim.hints
+    own = [hint for hint in hints if (hint.bucket, hint.collection, hint.key) == name]
+    others = Counter(hint.node for hint in hints) - Counter(hint.node for hint in own)
+    return [
+        Holding(
+            replica.node,
+            replica.stored,
+            [(hint.owner, hint.stored) for hint in own if hint.node == replica.node],
+            others[replica.node],
+        )
+        for replica in sim.replicas(key, bucket=bucket)
+    ]
+
+
+def _differing_fields(held: Sequence[Holding]) -> dict[bytes, str]:
+    """Return a text for each stored value, if they are JSON objects that differ."""
+    results = [it for each in held for it in (each.stored, *(hint for _, hint in each.hints))]
+    plain = [it for it in results if it is not None and it.type == "value"]
+    values = list(dict.fromkeys(sibling.raw for it in plain for sibling in it.siblings))
+    paths = differing_paths(values)[:_FIELDS_MAX]
+    texts = field_texts(values, paths) if paths else []
+    return {value: ", ".join(each or ()) for value, each in zip(values, texts, strict=False)}
+
+
+def _versions(stored: GetResult[bytes] | None, differing: dict[bytes, str]) -> list[dict[str, str]]:
     if stored is None:
         return []
     if not stored.exists:
         return [{"dot": "", "value": "(deleted)"}]
     pairs = zip(stored.siblings, contents(stored), strict=False)
-    return [{"dot": str(sibling.dot or ""), "value": text} for sibling, text in pairs]
-
-
-def _rows(sim: Simulation, key: bytes, bucket: str) -> list[Row]:
-    owners = sim.where(key, bucket=bucket)
-    members = {member.name for member in sim.layout.members}
-    name, hints = (readable(bucket_name(bucket)), None, key), sim.hints
-    own = [hint for hint in hints if (hint.bucket, hint.collection, hint.key) == name]
-    totals = Counter(hint.node for hint in hints)
-    rows = []
-    for node, replica in zip(sim.nodes, sim.replicas(key, bucket=bucket), strict=True):
-        role = "fallback" if node.name in members else "not a member"
-        kept = [
-            {"owner": hint.owner, "versions": _versions(hint.stored)}
-            for hint in own
-            if hint.node == node.name
-        ]
-        rows.append(
-            {
-                "node": node.name,
-                "index": node.index,
-                "role": f"owner {owners.index(node.index) + 1}" if replica.is_owner else role,
-                "state": node.state,
-                "versions": _versions(replica.stored),
-                "hints": kept,
-                "other_hints": totals[node.name] - len(kept),
-            }
-        )
-    return rows
+    return [{"dot": str(it.dot or ""), "value": differing.get(it.raw, text)} for it, text in pairs]
 
 
 def _versions_text(holder: Row) -> str:
@@ -106,26 +170,45 @@ def _hints_text(row: Row) -> str:
     return "; ".join(parts)
 
 
-def _draw(title: str, words: str, rows: list[Row]) -> Element:
-    root = page(_TOP + _PITCH * len(rows) + 10, title, words, words)
-    root.add(
-        label("stored versions", _VERSIONS_X, _TOP - 8, "soft small"),
-        label("hints to deliver", _HINTS_X, _TOP - 8, "soft small"),
-    )
+def _draw(title: str, words: str, rows: list[Row], width: int) -> Element:
     holders = [*rows, *(hint for row in rows for hint in row["hints"])]
-    dots = sorted({each["dot"] for holder in holders for each in holder["versions"]} - {""})
-    fills = {"": "#999999"} | {dot: color(i) for i, dot in enumerate(dots)}
+    values = {
+        it["dot"]: it["value"] for holder in holders for it in holder["versions"] if it["dot"]
+    }
+    fills = {"": "#999999"} | {dot: color(i) for i, dot in enumerate(sorted(values))}
+    # Boxes that share a row have little room, so long values are repeated below.
+    is_crowded = any(len(holder["versions"]) > 1 for holder in holders)
+    is_long = any(len(value) > (10 if is_crowded else width / 32) for value in values.values())
+    listed = sorted(values)[:_LISTED_MAX] if is_long else []
+    bottom = _TOP + _PITCH * len(rows) + 10
+    root = page(bottom + 20 * len(listed), title, words, words, width)
+    for number, dot in enumerate(listed):
+        y = bottom + 20 * number
+        root.add(
+            Element("rect", x=20, y=y - 4, width=16, height=12, rx=2, fill=fills[dot]),
+            label(dot, 44, y + 6, "soft small"),
+            label(values[dot], 136, y + 6, width=width - 152),
+        )
+    versions_x, hints_x = 62 + width / 8, width * 0.69
+    root.add(
+        label("stored versions", versions_x, _TOP - 8, "soft small"),
+        label("hints to deliver", hints_x, _TOP - 8, "soft small"),
+    )
     for number, row in enumerate(rows):
         y = _TOP + _PITCH * number
         is_up = row["state"] == "running"
         root.add(
-            Element("path", d=f"M16 {y}H{WIDTH - 16}", class_="rule"),
+            Element("path", d=f"M16 {y}H{width - 16}", class_="rule"),
             member_marker(row["index"], 28, y + 22, 7),
-            label(row["node"], 44, y + 20, "strong"),
+            label(row["node"], 44, y + 20, "strong", width=versions_x - 50),
             label(row["role"], 44, y + 35, "soft small"),
         )
         if not is_up:
-            root.add(cross(84, y + 16, 4), label(row["state"], 93, y + 20, "small strong"))
+            root.add(cross(28, y + 22, 7))
+        if not is_up and not row["versions"]:
+            root.add(label(row["state"], versions_x, y + 27, "strong bad"))
+        elif not is_up:
+            root.add(label(row["state"], versions_x - 6, y + 20, "small strong bad", anchor="end"))
         versions = [(each["value"], each["dot"], fills[each["dot"]]) for each in row["versions"]]
         hinted = [
             (each["value"], f"for {hint['owner']}", fills[each["dot"]])
@@ -136,8 +219,8 @@ def _draw(title: str, words: str, rows: list[Row]) -> Element:
             hinted.append((f"{row['other_hints']:,} more", "for other keys", fills[""]))
         root.add(
             group(
-                *_boxes(versions, _VERSIONS_X, _HINTS_X - 12, y, "edge"),
-                *_boxes(hinted, _HINTS_X, WIDTH - 16, y, "edge dash"),
+                *_boxes(versions, versions_x, hints_x - 12, y, "edge"),
+                *_boxes(hinted, hints_x, width - 16, y, "edge dash"),
                 class_=None if is_up else "faded",
             )
         )
@@ -150,7 +233,7 @@ def _boxes(
     """Yield a box for each text, caption and fill."""
     if len(items) > _BOXES_MAX:
         items = [*items[: _BOXES_MAX - 1], (f"{len(items) - _BOXES_MAX + 1} more", "", "#999999")]
-    step = min(170.0, (right - left) / max(1, len(items)))
+    step = min(260.0, (right - left) / max(1, len(items)))
     for number, (text, caption, fill) in enumerate(items):
         x, width = left + number * step, step - 6
         yield group(

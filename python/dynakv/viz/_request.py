@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from dynakv._common.reading import counted
-from dynakv.viz._figure import Figure, table
+from dynakv._common.tables import table
+from dynakv.viz._figure import Figure
 from dynakv.viz._request_axis import RequestAxis, readable_us
 from dynakv.viz._request_record import CLIENT, Exchange, exchanges_of, lane_names, read_record
 from dynakv.viz._request_signs import LOOK, draw_key, draw_note, look_of, placed_key, sign

@@ -3,46 +3,51 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from dynakv._admin.ownership import Ownership, ownership
 from dynakv._common.arguments import bucket_name
 from dynakv._common.exceptions import ConfigError
 from dynakv._common.reading import counted
-from dynakv.viz._figure import Figure, table
+from dynakv._common.tables import table
+from dynakv.viz._figure import Figure
 from dynakv.viz._placement import Placement, placement
-from dynakv.viz._ring_circle import ARCS, BINS, BOTTOM, captions, circle
-from dynakv.viz._ring_legend import legend
-from dynakv.viz._ring_marks import marks
+from dynakv.viz._ring_circle import ARCS, BINS, BOTTOM, circle, thin_words
+from dynakv.viz._ring_nodes import Cluster, chosen_nodes, nodes_and_arrows
+from dynakv.viz._ring_slots import further_keys, magnified
 from dynakv.viz._sources import (
+    ITS_BUCKET,
     SLOT_COUNT,
     Key,
     MemberLike,
+    bucket_for,
+    collection_of,
     layout_of,
     members_of,
     owners_of_slots,
+    states_of,
 )
 from dynakv.viz._style import PALETTE, WIDTH, label, page
+from dynakv.viz._svg import group
 
 _KEYS_MAX = 12
-_EXAMPLES = (0.1, 0.3, 0.45)  # as parts of a turn, on the side of the cards
-_HELP = (
-    "The owners of a slot store its keys. While an owner is down, a fallback keeps hints for it."
-)
+_EXAMPLE = 0.1  # as a part of a turn
+_HELP = "The owners of a key's slot store the key. While an owner is down, a fallback stands in."
 
 
 def ring(
     source: object,
     *,
-    bucket: str = "default",
+    bucket: str = ITS_BUCKET,
     keys: Iterable[Key] = (),
     highlight: str | None = None,
 ) -> Figure:
-    """Draw where keys fall on the ring, with the owners and fallbacks of each in preference order.
+    """Draw the ring with its nodes, and the way from a key to its owners and fallbacks.
 
-    Without keys, three slots serve as examples. In a cluster of more than eight nodes, the slots
-    of one node are highlighted.
+    Each node is shown with its slots and its share of all replicas, and is marked if it is down or
+    sick. The slots around the first key are magnified; without keys, one slot serves as an example.
+    In a cluster of more than eight nodes, the slots of one node are highlighted.
 
     During rebalancing, a thin inner ring shows the new owners or, once reads have switched, the
     old owners. For a highlighted node, it shows the slots that the node gains and loses.
@@ -51,11 +56,11 @@ def ring(
     ----------
     source : LocalCluster, Client, Bucket, Simulation or Layout
     bucket : str
-        The bucket whose replication factor N determines the number of owners.
+        The bucket that determines the owners. Default: that of a handle, or else "default".
     keys : iterable of str or bytes
-        Keys to mark on the ring. At most twelve are drawn.
+        Keys to mark on the ring. The first gets arrows, and at most twelve are drawn.
     highlight : str, optional
-        The node to highlight. In a large cluster, the default is the first node or, during
+        The node to highlight. In a large cluster, the default is the key's first owner or, during
         rebalancing, the node whose share changes most.
 
     Raises
@@ -63,7 +68,7 @@ def ring(
     ConfigError
         `highlight` is not the name of a node.
     """
-    layout = layout_of(source)
+    layout, bucket = layout_of(source), bucket_for(source, bucket)
     members = members_of(layout)
     names = [member.name for member in members]
     if highlight is not None and highlight not in names:
@@ -74,36 +79,75 @@ def ring(
         return _empty()
     owners = owners_of_slots(layout, bucket)
     owned = ownership(layout, bucket_name(bucket))
-    colored = len(members) <= len(PALETTE) and highlight is None
-    shown = None if colored else (highlight or _most_changed(names, owned))
-    marked = [placement(layout, owned, key, bucket) for key in keys]
+    keys = [keys] if isinstance(keys, (str, bytes)) else keys
+    marked = [placement(layout, owned, key, bucket, collection_of(source)) for key in keys]
+    shown = highlight
+    if shown is None and len(members) > len(PALETTE):
+        is_of_key = marked and not owned.is_moving
+        shown = marked[0].owners[0] if is_of_key else _most_changed(names, owned)
     fold = _fold(owned, shown)
+    cluster = _cluster(source, layout.properties(bucket_name(bucket)), members, owned)
     data = _as_data(members, owners, owned, marked)
-    data["folded"] = fold
+    data |= {"folded": fold, "bucket": bucket}
+    for node in data["nodes"]:
+        node["state"] = cluster.states.get(node["name"], "unknown")
 
-    title = f"The ring: {counted(SLOT_COUNT, 'slot')}, {counted(len(members), 'node')}, "
-    title += f"N = {data['n']}"
+    title = "The ring" if bucket == "default" else f"The ring of bucket {bucket}"
+    title += f": {counted(SLOT_COUNT, 'slot')}, {counted(len(members), 'node')}, N = {data['n']}"
     if owned.is_moving:
         title += f"; {counted(owned.slots_changed, 'slot')} moving"
-    cards, bottom = marks(marked[:_KEYS_MAX] or _examples(owners, owned, shown), owned, names)
-    nodes, bottom = legend(members, owned, shown, max(BOTTOM, bottom + 12))
-    if fold:
-        nodes.add(label(f"{fold[0].upper()}{fold[1:]}.", 20, bottom + 6, "soft", width=WIDTH - 40))
-        bottom += 20
+    place = marked[0] if marked else _example(owners, owned, shown)
+    drawn = chosen_nodes(cluster, place, shown)
+    notes, bottom = group(), BOTTOM
+    for note in _notes(cluster, drawn, shown, fold):
+        notes.add(label(note, WIDTH / 2, bottom + 12, "soft", anchor="middle", width=WIDTH - 24))
+        bottom += 18
+    slots, bottom = magnified(cluster, owners, place.slot, bottom + 8)
+    others, bottom = further_keys(marked[1:_KEYS_MAX], bottom)
     root = page(bottom, title, _describe(names, owned, fold), owned.words or _HELP)
-    root.add(circle(owners, owned, names, shown), cards, captions(owned, shown), nodes)
+    root.add(circle(owners, owned, names, shown), nodes_and_arrows(cluster, drawn, place))
+    root.add(others, notes, slots)
     return Figure(title, root, _as_text(title, owned, data, marked), data)
 
 
-def _examples(
-    owners: Sequence[Sequence[str]], owned: Ownership, shown: str | None
-) -> list[Placement]:
-    """Return a few slots, preferably ones that move and ones of the highlighted node."""
+def _cluster(
+    source: object, properties: Mapping[str, Any], members: Sequence[MemberLike], owned: Ownership
+) -> Cluster:
+    zones = {member.name: member.zone for member in members}
+    is_sloppy = bool(properties.get("sloppy")) and properties["conflict"] != "strong"
+    datacenters = {zone.partition("/")[0] for zone in zones.values()}
+    return Cluster(
+        list(zones),
+        owned,
+        states_of(source),
+        zones if len(set(zones.values())) > 1 else {},
+        predicts_stand_ins=is_sloppy and len(datacenters) == 1,
+    )
+
+
+def _notes(cluster: Cluster, drawn: Sequence[str], shown: str | None, fold: str) -> list[str]:
+    notes = [thin_words(cluster.owned, shown)]
+    if shown is None:
+        notes.append(
+            "Each node owns slots all around the ring. Stripes show one slot in "
+            f"{SLOT_COUNT // ARCS}, in the colour of its first owner."
+        )
+    else:
+        notes.append(f"{fold[0].upper()}{fold[1:]}.")
+    if rest := [cluster.owned.read[name] for name in set(cluster.names) - set(drawn)]:
+        notes.append(
+            f"and {len(rest):,} more nodes, with {min(rest):,} to {max(rest):,} slots each"
+        )
+    return list(filter(None, notes))
+
+
+def _example(owners: Sequence[Sequence[str]], owned: Ownership, shown: str | None) -> Placement:
+    """Return a slot, preferably one that moves and one of the highlighted node."""
     others = owned.others or [()] * SLOT_COUNT
     slots = [slot for slot in range(SLOT_COUNT) if others[slot]] or range(SLOT_COUNT)
     slots = [slot for slot in slots if shown in owners[slot] or shown in others[slot]] or slots
-    chosen = sorted({slots[int(part * len(slots))] for part in _EXAMPLES})
-    return [Placement(slot, owners[slot], others[slot]) for slot in chosen]
+    slot = slots[int(_EXAMPLE * len(slots))]
+    return Placement(slot, owners[slot], others[slot])
 
 
 def _most_changed(names: list[str], owned: Ownership) -> str:
@@ -180,6 +224,8 @@ def _as_text(
     text = "\n".join(filter(None, (title, owned.words, fold))) + "\n\n"
     if owned.is_moving:
         columns |= {"replicas before": "before", "after": "after"}
+    if any(each["state"] not in ("running", "unknown") for each in data["nodes"]):
+        columns["state"] = "state"
     rows = [[each[field] for field in columns.values()] for each in data["nodes"]]
     text += table(list(columns), rows)
     if marked:

@@ -3,21 +3,27 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from typing import Any, Protocol, cast
 
 from dynakv._admin.admin import Admin
 from dynakv._admin.ownership import OwnersLike
-from dynakv._client.client import Client
+from dynakv._admin.sick_nodes import symptoms
 from dynakv._common.arguments import bucket_name
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._common.reading import by_name
+from dynakv._data.ranges import CollectionBase
+from dynakv._data.requests import BucketBase, Connection
 from dynakv._local.cluster import LocalCluster
+from dynakv._server.status import state_in_words
 from dynakv._sim.simulation import Simulation
 
 SLOT_COUNT = 1 << 14  # kSlotCount of the core
 
 Key = str | bytes
+
+_RUNNING = ("ready", "up, seen by peers", "up, catching up")
 
 
 class MemberLike(Protocol):
@@ -67,19 +73,46 @@ def layout_of(source: object) -> LayoutLike:
     return cast(LayoutLike, found)
 
 
-def states_of(source: object, key: bytes, bucket: str) -> dict[str, str]:
+class _Unnamed(str):
+    """The default of ``bucket``, which can be told from the same name that a caller has passed."""
+
+    __slots__ = ()
+
+
+ITS_BUCKET: str = _Unnamed("default")
+
+
+def bucket_for(source: object, bucket: str) -> str:
+    """Return the bucket that the caller has named, or else that of a handle."""
+    if not isinstance(bucket, _Unnamed):
+        return bucket
+    return source.name if isinstance(source, BucketBase) else "default"
+
+
+def collection_of(source: object) -> bytes | None:
+    """Return the partition key of a collection's handle, which places all of its items."""
+    return source.partition_key if isinstance(source, CollectionBase) else None
+
+
+@contextmanager
+def connection_of(source: object) -> Iterator[Connection | None]:
+    """Yield a connection to the source's nodes, if it has any that answer requests."""
+    if isinstance(source, LocalCluster):
+        with source.client() as client:
+            yield client._connection
+    else:
+        yield source._connection if isinstance(source, (BucketBase, Admin)) else None
+
+
+def states_of(source: object) -> dict[str, str]:
     """Return how the members are, by name, where the source knows; otherwise nothing."""
     if isinstance(source, Simulation):
         return {node.name: node.state for node in source.nodes}
-    if isinstance(source, LocalCluster):
-        return {node.name: "running" if node.running else "down" for node in source.nodes}
-    admin = source.admin if isinstance(source, Client) else source
-    if isinstance(admin, Admin):
-        placed = admin.where(key, bucket=bucket)
-        names = {"up": "running", "down": "down"}
-        nodes = (*placed.owners, *placed.others, *placed.fallbacks)
-        return {each.name: names[each.state] for each in nodes}
-    return {}
+    with connection_of(source) as connection:
+        nodes = Admin(connection).status() if connection else []
+    symptom = symptoms(nodes)
+    words = {node.name: state_in_words(node, symptom[node.id]) for node in nodes}
+    return {name: "running" if it in _RUNNING else it for name, it in words.items()}
 
 
 def owners_of_slots(layout: LayoutLike, bucket: str) -> Sequence[Sequence[str]]:

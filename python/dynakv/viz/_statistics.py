@@ -9,7 +9,8 @@ from importlib.util import find_spec
 from typing import Any
 
 from dynakv._common.exceptions import ConfigError
-from dynakv.viz._figure import Figure, table
+from dynakv._common.tables import table
+from dynakv.viz._figure import Figure
 from dynakv.viz._svg import Element
 
 _SAMPLES_MAX = 1_000_000

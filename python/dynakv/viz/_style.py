@@ -28,6 +28,8 @@ CSS = """
 .dkv .soft,.dkv tspan.soft{fill:#59606a}
 .dkv .small{font-size:11px}
 .dkv .strong{font-weight:600}
+.dkv .bad{fill:#b23c00}
+.dkv .inverse{fill:#fdfdfb}
 .dkv .on{fill:#111}
 .dkv .on-dark{fill:#fff}
 .dkv .rule{stroke:#c9c9c2;fill:none}
@@ -38,6 +40,7 @@ CSS = """
 .dkv .halo{paint-order:stroke;stroke:#fdfdfb;stroke-width:4px;stroke-linejoin:round}
 .dkv .faded{opacity:.45}
 .dkv .dash{stroke-dasharray:4 3}
+.dkv .dotted{stroke-dasharray:.1 5;stroke-linecap:round;stroke-width:2.5}
 .dkv .in{animation:dkv-in .5s both}
 @keyframes dkv-in{from{opacity:0}}
 @media (prefers-reduced-motion:reduce){.dkv .in{animation:none}}
@@ -51,7 +54,8 @@ CSS = """
 .dkv .line{stroke:#b6bcc4}
 .dkv .edge{stroke:#f2f2ee}
 .dkv .ink{fill:#e8e8e4}
-.dkv .hollow{fill:#1c1f23}
+.dkv .hollow,.dkv .inverse{fill:#1c1f23}
+.dkv .bad{fill:#ff8a4c}
 .dkv .halo{stroke:#1c1f23}
 .dkv .on{fill:#111}
 .dkv .on-dark{fill:#fff}
@@ -194,13 +198,15 @@ def arrow(
     )
 
 
-def page(height: float, title: str, description: str, subtitle: str = "") -> Element:
+def page(
+    height: float, title: str, description: str, subtitle: str = "", width: int = WIDTH
+) -> Element:
     """Return the root of a figure, with its background, its heading, and its words for readers."""
     root = Element(
         "svg",
         xmlns="http://www.w3.org/2000/svg",
-        viewBox=f"0 0 {WIDTH} {round(height)}",
-        width=WIDTH,
+        viewBox=f"0 0 {width} {round(height)}",
+        width=width,
         height=round(height),
         role="img",
         aria_label=f"{title}. {description}",
@@ -210,10 +216,10 @@ def page(height: float, title: str, description: str, subtitle: str = "") -> Ele
     root.add(Element("title", title), Element("desc", description), Element("style", CSS))
     root.add(
         Element(
-            "rect", x=0.5, y=0.5, width=WIDTH - 1, height=round(height) - 1, rx=6, class_="paper"
+            "rect", x=0.5, y=0.5, width=width - 1, height=round(height) - 1, rx=6, class_="paper"
         ),
-        label(title, 20, 28, "title", width=WIDTH - 40, size=16),
+        label(title, 20, 28, "title", width=width - 40, size=16),
     )
     if subtitle:
-        root.add(label(subtitle, 20, 47, "soft", width=WIDTH - 40))
+        root.add(label(subtitle, 20, 47, "soft", width=width - 40))
     return root

@@ -9,7 +9,8 @@ from dataclasses import asdict
 from typing import Any
 
 from dynakv._common.reading import counted, readable
-from dynakv.viz._figure import Figure, table
+from dynakv._common.tables import table
+from dynakv.viz._figure import Figure
 from dynakv.viz._lanes import Axis, lane_lines
 from dynakv.viz._recorder import Recorded
 from dynakv.viz._style import page
@@ -185,7 +186,10 @@ def _as_text(
             )
         )
     for operation in done:
-        what = said(operation) + (f" ({readable(operation.key)})" if operation.key else "")
+        where = [readable(operation.key)] if operation.key else []
+        if operation.bucket != "default":
+            where.append(f"in bucket {operation.bucket}")
+        what = said(operation) + (f" ({' '.join(where)})" if where else "")
         by = f"{operation.outcome}"
         if operation.verb != "get" and operation.acked:  # only a recorder knows
             by += f", acknowledged by {', '.join(operation.acked)}"

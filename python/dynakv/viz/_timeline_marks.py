@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from dynakv._common.reading import readable
 from dynakv._sim.sim_client import SimEvent
+from dynakv._values.differences import differing_paths, field_texts
 from dynakv.viz._lanes import RIGHT, Axis
 from dynakv.viz._recorder import Recorded
 from dynakv.viz._style import BAD, GOOD, LINK, SPECIAL, WARN, cross, label, marker
@@ -194,10 +195,18 @@ def _following(done: list[Recorded], axis: Axis) -> list[float]:
     return found[::-1]
 
 
+_FIELDS_MAX = 3  # of those in which siblings differ
+
+
 def said(operation: Recorded) -> str:
     value = operation.value
     if operation.verb == "get":
-        found = [_short(each) or operation.result for _, each, _ in operation.siblings]
+        values = [each for _, each, _ in operation.siblings]
+        found = [_short(each) or operation.result for each in values]
+        if paths := differing_paths(values):
+            more = [f"and {len(paths) - _FIELDS_MAX} more"] * (len(paths) > _FIELDS_MAX)
+            texts = field_texts(values, paths[:_FIELDS_MAX])
+            found = [f"{{{', '.join([*(each or ()), *more])}}}" for each in texts]
         return "get " + (" | ".join(found) or (operation.error or "(no value)"))
     action = f"put {_short(value)}" if operation.verb == "put" else operation.action
     result = operation.result or operation.error

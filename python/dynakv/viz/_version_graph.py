@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
+from datetime import datetime
 
+from dynakv._common.exceptions import DynakvError
 from dynakv._common.reading import readable
 from dynakv._core import Context
 from dynakv._values.results import GetResult, PutResult
-from dynakv._values.siblings import Dot
+from dynakv._values.siblings import Dot, Sibling
 from dynakv.viz._recorder import Recorded, operation_of
 
 DRAWN_MAX = 300
-_BRANCHES_MAX = 6  # more are drawn side by side on one line
 
 
 @dataclass
@@ -28,7 +29,9 @@ class Version:
     parents: list[int] = field(default_factory=list)
     superseded: bool = False
     seen: int = 0  # a bit for each write before it that it had seen
-    branch: int = 0  # within its actor
+    content: object = None  # as it was last read, or else as it was written
+    written_at: datetime | None = None
+    is_sibling: bool = False  # it has stood beside another value
 
 
 def collect(
@@ -50,7 +53,7 @@ def collect(
             isinstance(item, Recorded) and item.verb == "get" and item.context is not None
         ):
             siblings = (
-                [(each.dot, each.value, each.context) for each in item.siblings]
+                [(each.dot, _decoded(each), each.context) for each in item.siblings]
                 if isinstance(item, GetResult)
                 else list(item.siblings)
             )
@@ -67,6 +70,11 @@ def collect(
                     found.append(by_dot[dot])
                 by_dot[dot].present = True
                 by_dot[dot].value = by_dot[dot].value or _told(show, value)
+                by_dot[dot].content = value
+                by_dot[dot].is_sibling |= len(siblings) > 1
+            for sibling in item.siblings if isinstance(item, GetResult) else ():
+                if sibling.dot is not None:
+                    by_dot[sibling.dot].written_at = sibling.written_at
             continue
         if item.context is None:  # failed
             continue
@@ -78,7 +86,7 @@ def collect(
         version.context = item.context
         version.node = item.acked[0] if item.acked else ""
         if isinstance(item, Recorded):
-            version.writer = item.client
+            version.writer, version.content = item.client, item.value
             version.value = "" if item.verb == "delete" else _told(show, item.value)
         if item.dot is not None:
             by_dot[item.dot] = version
@@ -88,6 +96,14 @@ def collect(
                 each.present = False
     dropped = max(0, len(found) - DRAWN_MAX)
     return found[dropped:], read, first_key, dropped
+
+
+def _decoded(sibling: Sibling[object]) -> object:
+    """A value that the codec refuses is still worth a look."""
+    try:
+        return sibling.value
+    except DynakvError:
+        return sibling.raw
 
 
 def _told(show: Callable[[object], str], value: object) -> str:
@@ -117,21 +133,24 @@ def relate(found: list[Version]) -> None:
         version.parents = [j for j in range(i) if near >> j & 1]
         for j in version.parents:
             found[j].superseded = True
+        if len(merged := [found[j] for j in version.parents if found[j].dot]) > 1:
+            for each in merged:
+                each.is_sibling = True
 
 
-def branch(found: list[Version]) -> None:
-    """Put writes of one actor that had not seen each other on branches of its lane."""
-    tips: dict[int, list[int]] = {}
-    for i, version in enumerate(found):
-        if version.dot is None:
-            continue
-        lane = tips.setdefault(version.dot.actor, [])
-        free = [k for k, tip in enumerate(lane) if version.seen >> tip & 1]
-        version.branch = free[0] if free else len(lane)
-        lane[version.branch : version.branch + 1] = [i]
-    for version in found:
-        if version.dot is not None and len(tips[version.dot.actor]) > _BRANCHES_MAX:
-            version.branch = 0
+def generations(found: list[Version]) -> list[list[int]]:
+    """Sort the writes into rows, the oldest first, in which none had seen another.
+
+    Each is in the last row that it can be in, so the values that are still there come together.
+    """
+    heights = [0] * len(found)
+    for i in reversed(range(len(found))):
+        for j in found[i].parents:
+            heights[j] = max(heights[j], heights[i] + 1)
+    rows: list[list[int]] = [[] for _ in range(max(heights) + 1)]
+    for i, height in enumerate(heights):
+        rows[-1 - height].append(i)
+    return rows
 
 
 def actors_of(found: list[Version]) -> dict[int, str]:

@@ -234,7 +234,7 @@ def test_figures_show_who_lets_slots_go_once_reads_have_switched() -> None:
     for field in ("before", "after"):
         assert [each[field] for each in first] == [each[field] for each in then]
     assert [each["copies"] for each in then] == [each["after"] for each in then]
-    assert "thin: old owners" in viz.ring(switched).svg()
+    assert "thin ring shows the old owners" in viz.ring(switched).svg()
     assert "n1 loses" in viz.ring(switched, highlight="n1").svg()
     assert sim.run_until(lambda: sim.layout.stage == "settled")
     assert set(sim.layout.other_slot_owners()) == {()}
@@ -279,7 +279,7 @@ def test_everything_that_has_a_layout_has_a_ring(
     cluster: dynakv.LocalCluster, kv: dynakv.Client
 ) -> None:
     sources = [cluster, kv, kv.bucket("b"), cluster.layout(), kv.admin]
-    assert len({viz.ring(source).svg() for source in sources}) == 1
+    assert len({viz.ring(source, bucket="b").svg() for source in sources}) == 1
     assert viz.preference(kv, "k").data()["walk"][0]["state"] == "running"
     assert viz.preference(kv.admin, "k").data()["walk"][0]["state"] == "running"
     assert viz.preference(cluster, "k").data()["walk"][0]["state"] == "running"

@@ -142,6 +142,8 @@ struct WireBytesMin<HotKey> : std::integral_constant<std::size_t, 10> {};
 template <>
 struct WireBytesMin<Traffic> : std::integral_constant<std::size_t, 25> {};
 template <>
+struct WireBytesMin<StoredObject> : std::integral_constant<std::size_t, 1> {};
+template <>
 struct WireBytesMin<ListedName> : std::integral_constant<std::size_t, 1> {};
 template <>
 struct WireBytesMin<EncodedItem> : std::integral_constant<std::size_t, 2> {};

@@ -127,7 +127,8 @@ Status check_wish(const Layout& parent, const Bytes& bucket, const BucketPropert
   }
   if (!wanted.has_same_policy(now)) {
     return refuse(bucket,
-                  "the conflict policy can no longer be changed; copy the data into a new bucket");
+                  "the conflict policy can no longer be changed; copy the data into a new bucket "
+                  "with dynakv bucket copy");
   }
   if (const Status safe = check_overlap(bucket, now, wanted); !safe) return safe;
   return check_majorities(bucket, parent.members, now.n, wanted.n);

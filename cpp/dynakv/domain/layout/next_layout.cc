@@ -69,7 +69,9 @@ Status check_bucket(const Layout& parent, const Bytes& bucket, const BucketPrope
     return refuse("r and w cannot change while slots are moving; wait for the move to finish");
   }
   if (!is_alike && parent.buckets.contains(bucket)) {
-    return refuse("the conflict policy can no longer be changed; copy the data into a new bucket");
+    return refuse(
+        "the conflict policy can no longer be changed; copy the data into a new bucket with dynakv "
+        "bucket copy");
   }
   if (const Status valid = validate(after, parent.members.size()); !valid) {
     return refuse(valid.error().message);

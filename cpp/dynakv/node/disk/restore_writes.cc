@@ -60,7 +60,40 @@ Bytes encode_parts(ObjectKind kind, Context context, std::vector<Sibling> siblin
   return object ? encode_object(*object) : Bytes();
 }
 
+Object register_of(const Payload& payload, const Dot& dot) {
+  Context context;
+  context.add_isolated(dot);
+  auto object =
+      Object::from_parts(ObjectKind::last_write_wins, std::move(context), {{dot, payload, false}});
+  DYNAKV_CHECK(object.has_value());
+  return std::move(object).value_or(Object());
+}
+
 }  // namespace
+
+std::optional<Object> converted(ObjectKind kind, const Object& saved, WallTime wall) {
+  if (saved.kind() == kind) return saved;
+  Object latest(ObjectKind::last_write_wins);
+  if (!traits_of(saved.kind()).has_entries) {
+    for (const ShownSibling& shown : shown_siblings(saved, wall)) {
+      latest.join(register_of(shown.sibling->payload, shown.sibling->dot));
+    }
+    return as_kind(kind, std::move(latest));
+  }
+  if (traits_of(kind).has_entries) return as_kind(kind, saved);
+  const Object entries = as_kind(ObjectKind::crdt, saved);
+  const TypedValue typed = read_typed(entries, wall);
+  if (typed.type != DataType::none && typed.type != DataType::scalar) return std::nullopt;
+  for (const auto& [name, cell] : typed.cells) {
+    const Sibling& newest = entries.siblings()[cell.row];
+    Payload payload = newest.payload;
+    payload.value = cell.text();
+    payload.content_type = typed.content_type;
+    payload.expires_at_ms = typed.expires_at_ms;
+    latest = register_of(payload, newest.dot);
+  }
+  return as_kind(kind, std::move(latest));
+}
 
 ActorId RestoreWrites::actor_of(Slot slot) const {
   return static_cast<ActorId>(std::max<std::uint64_t>(hash64_of_pair(seed_, to_number(slot)), 1));

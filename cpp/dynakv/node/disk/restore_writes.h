@@ -34,6 +34,11 @@ struct RestorePlan {
   std::size_t sibling_count = 0;
 };
 
+/// What a reader sees of `saved`, for a bucket of another kind. Of several siblings, only a
+/// `siblings` bucket keeps more than the latest; without data types, a counter becomes its digits.
+/// Nothing if the kind cannot hold the key: it is a set or a map.
+std::optional<Object> converted(ObjectKind kind, const Object& saved, WallTime wall);
+
 class RestoreWrites {
  public:
   /// `seed` must be random: it determines the actors.

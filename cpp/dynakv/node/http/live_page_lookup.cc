@@ -13,35 +13,41 @@ const READING = {
   quorum_met: 'quorum reached',
 };
 
-/// A line for each actor: the events that the object has seen, and its values where they came.
+/// A line for each value, on the events of its actor that the object has seen; and one for each
+/// actor without a value.
 function drawVersions(found) {
   const parse = (run) => run.match(/^(\w+):(\d+)(?:-(\d+))?$/).slice(1);
   const runs = found.context.map(parse).map(([actor, first, last]) =>
     [actor, Number(first), Number(last ?? first)]);
-  const actors = [...new Set(runs.map(([actor]) => actor))];
+  const lines = [...new Set(runs.map(([actor]) => actor))].flatMap((actor) => {
+    const values = found.siblings.filter((value) => parse(value.event)[0] === actor);
+    return (values.length ? values : [null]).map((value) => [actor, value]);
+  });
   const most = Math.max(1, ...runs.map(([, , last]) => last));
   const x = (count) => 80 + 60 * count / most;
-  const y = (actor) => 14 + 24 * actors.indexOf(actor);
   const text = (at, height, words) => {
     const made = shape('text', { x: at, y: height + 4, 'font-size': 12, fill: 'currentColor' });
     made.textContent = words;
     return made;
   };
-  const parts = actors.map((actor) => text(0, y(actor), actor.slice(0, 8)));
-  for (const [actor, first, last] of runs) {
-    parts.push(shape('line', { x1: x(first - 1), x2: x(last), y1: y(actor), y2: y(actor),
-      stroke: 'var(--line)', 'stroke-width': 4 }));
-  }
-  for (const value of found.siblings) {
-    const [actor, count] = parse(value.event);
-    parts.push(shape('circle', { cx: x(count), cy: y(actor), r: 6, fill: 'var(--alive)' }));
+  const parts = [];
+  lines.forEach(([actor, value], row) => {
+    const y = 14 + 24 * row;
+    parts.push(text(0, y, actor.slice(0, 8)));
+    for (const [, first, last] of runs.filter(([of]) => of === actor)) {
+      parts.push(shape('line', { x1: x(first - 1), x2: x(last), y1: y, y2: y,
+        stroke: 'var(--line)', 'stroke-width': 4 }));
+    }
+    if (value === null) return;
+    const at = x(parse(value.event)[1]);
+    parts.push(shape('circle', { cx: at, cy: y, r: 6, fill: 'var(--alive)' }));
     // About as many characters as fit beside the line.
     const shown = value.text.slice(0, Math.max(8, ($('lookup').clientWidth - 250) / 7));
     const cut = value.bytes > shown.length ? ' …' : '';
-    parts.push(text(x(count) + 12, y(actor),
+    parts.push(text(x(most) + 12, y,
       value.deleted ? 'deleted' : `${shown}${cut} (${number(value.bytes)} bytes)`));
-  }
-  $('versions').setAttribute('height', 24 * actors.length + 4);
+  });
+  $('versions').setAttribute('height', 24 * lines.length + 4);
   $('versions').replaceChildren(...parts);
 }
 

@@ -109,6 +109,7 @@ struct StatusOperation {
   /// See StatusRequest.
   bool reclaims_space = false;
   bool wants_activity = false;
+  bool wants_objects = false;
 };
 
 /// Asks for one page of keys or buckets.

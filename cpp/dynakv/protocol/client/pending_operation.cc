@@ -166,7 +166,8 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
   return StatusRequest{.bucket = status.bucket,
                        .key = status.key,
                        .reclaims_space = status.reclaims_space,
-                       .wants_activity = status.wants_activity};
+                       .wants_activity = status.wants_activity,
+                       .wants_objects = status.wants_objects};
 }
 
 // A request can end before its deadline: it is cancelled, or its connection breaks and a second

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/requests/bucket_statistics.h"
 #include "dynakv/protocol/storage/store_scan.h"
 
@@ -16,7 +17,9 @@ StatusReply StatusReporter::answer(Now now, const StatusRequest& request,
     reply.has_report = view.has_layout();
     if (reply.has_report) reply.report = report(request);
   } else if (!request.key.empty() && view.has_layout()) {
-    reply.holding = reaper.holding_of(now, {request.bucket, request.key}, keys_in_flight());
+    const KeyRef key(request.bucket, request.key);
+    reply.holding = reaper.holding_of(now, key, keys_in_flight());
+    if (request.wants_objects) reply.holding.objects = objects_of(key, reply.holding.hinted);
   } else if (!request.bucket.empty()) {
     const auto counted = objects.census().has_objects_of(request.bucket);
     const auto has_any = counted ? Result<bool>(*counted) : has_objects_of(store, request.bucket);
@@ -25,6 +28,18 @@ StatusReply StatusReporter::answer(Now now, const StatusRequest& request,
                                     : CopyState::none;
   }
   return reply;
+}
+
+std::vector<StoredObject> StatusReporter::objects_of(const KeyRef& key,
+                                                     const std::vector<NodeId>& hinted) const {
+  auto own = objects.load_encoded(key);
+  std::vector<StoredObject> held;
+  held.push_back({own ? std::move(*own) : Bytes()});
+  for (const NodeId& owner : hinted) {
+    const auto hint = hints.find({owner}, key, view.layout().properties_of(key.bucket).kind);
+    held.push_back({hint && !hint->is_absent() ? encode_object(*hint) : Bytes()});
+  }
+  return held;
 }
 
 BucketReport StatusReporter::report(const StatusRequest& request) const {

@@ -25,7 +25,7 @@ struct StatusReporter {
   const ClusterView& view;
   Store& store;
   ObjectTable& objects;
-  const HintTable& hints;
+  HintTable& hints;
   const SendWindows& windows;
   const NodeHealth& health;
   const HealthMonitor& monitor;
@@ -41,6 +41,7 @@ struct StatusReporter {
  private:
   StatusReply status(Now now, const Counters& counters) const;
   BucketReport report(const StatusRequest& request) const;
+  std::vector<StoredObject> objects_of(const KeyRef& key, const std::vector<NodeId>& hinted) const;
 };
 
 }  // namespace dynakv

@@ -535,6 +535,7 @@ void serialize(Archive& ar, StatusRequest& v) {
   ar(v.is_probe);
   HealthProbe& probe = v.probe;
   if (v.is_probe) ar(probe.sent_at, probe.suspect, bounded(probe.padding, kProbePaddingBytes));
+  if (!v.is_probe && has_version(ar, kHeldObjectsSince)) ar(v.wants_objects);
 }
 template <class Archive>
 void serialize(Archive& ar, HealthReport& v) {
@@ -560,8 +561,13 @@ void serialize(Archive& ar, BackupReply& v) {
   ar(bounded(v.directory, kPathBytesMax));
 }
 template <class Archive>
+void serialize(Archive& ar, StoredObject& v) {
+  ar(bounded(v.encoded, kMessageBytesMax));
+}
+template <class Archive>
 void serialize(Archive& ar, KeyHolding& v) {
   ar(v.copy, v.digest, v.hinted, v.is_in_flight);
+  if (has_version(ar, kHeldObjectsSince)) ar(v.objects);
 }
 template <class Archive>
 void serialize(Archive& ar, CountedBucket& v) {

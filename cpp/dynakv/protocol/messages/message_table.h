@@ -75,7 +75,7 @@ enum class TooLarge : std::uint8_t {
   X(LayoutRequest,   48, clients_and_nodes, fits)                             \
   X(LayoutReply,     49, nodes,             fits)                             \
   X(StatusRequest,   50, clients_and_nodes, fits)                             \
-  X(StatusReply,     51, nodes,             fits)                             \
+  X(StatusReply,     51, nodes,             becomes_error_reply)              \
   X(RangeRequest,    52, clients_and_nodes, fits)                             \
   X(RangeReply,      53, nodes,             becomes_error_reply)              \
   X(LayoutChange,    54, clients_and_nodes, fits)                             \

@@ -14,6 +14,8 @@
 
 namespace dynakv {
 
+inline constexpr std::uint8_t kHeldObjectsSince = 13;
+
 struct StatusRequest {
   /// Asks also what the node has of this key; without a key, whether it has any of the bucket.
   Bytes bucket;
@@ -29,6 +31,8 @@ struct StatusRequest {
   /// Asks for a HealthReport instead.
   bool is_probe = false;
   HealthProbe probe;
+  /// Asks also for KeyHolding::objects.
+  bool wants_objects = false;
 };
 
 enum class CopyState : std::uint8_t {
@@ -40,6 +44,10 @@ enum class CopyState : std::uint8_t {
   damaged = 3,
 };
 
+struct StoredObject {
+  Bytes encoded;
+};
+
 /// What a node has of a key: all that could bring a deleted value back (Reaper).
 struct KeyHolding {
   CopyState copy = CopyState::none;
@@ -48,6 +56,9 @@ struct KeyHolding {
   /// Owners for which it keeps a hint.
   std::vector<NodeId> hinted;
   bool is_in_flight = false;
+  /// If asked for: the copy as it is stored, and then the hint for each of `hinted`. Each is empty
+  /// if it is absent or unreadable, and a hint also if it stands for the copy.
+  std::vector<StoredObject> objects;
 };
 
 struct StatusReply {

@@ -1,0 +1,111 @@
+"""The fields in which the values of siblings differ, in a few words each."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from dynakv._values.records import fields_of
+
+Path = tuple[str, ...]
+
+_ABSENT = object()
+_DEPTH_MAX = 8
+_TEXT_MAX = 60
+_CONTEXT = 10  # characters that are kept of a long beginning which all values share
+
+
+def differing_paths(values: Sequence[object]) -> list[Path]:
+    """Return the fields that are not equal in all values; none unless all are records.
+
+    A record is a mapping, an instance of a class that can be a codec, or a JSON object's bytes.
+
+    Examples
+    --------
+    >>> differing_paths([b'{"id": 1, "to": {"zip": 7}}', b'{"id": 1, "to": {"zip": 8}, "n": 2}'])
+    [('to', 'zip'), ('n',)]
+    """
+    records = list(map(_document, values))
+    if len(records) < 2 or any(record is None for record in records):
+        return []
+    return list(_paths(records, ()))
+
+
+def field_texts(values: Sequence[object], paths: Sequence[Path]) -> list[list[str] | None]:
+    """Return, for each value, "name: content" for each field; None if it is not a record.
+
+    What long lists and texts have in common is left out.
+
+    Examples
+    --------
+    >>> field_texts([{"n": 1}, {}, b"tea"], [("n",)])
+    [['n: 1'], ['n: (absent)'], None]
+    """
+    records = list(map(_document, values))
+    known = [record for record in records if record is not None]
+    columns = [_texts([_at(record, path) for record in known]) for path in paths]
+    rows = (
+        [f"{'.'.join(path)}: {column[i]}" for path, column in zip(paths, columns, strict=True)]
+        for i in range(len(known))
+    )
+    return [None if record is None else next(rows) for record in records]
+
+
+def _document(value: object) -> Mapping[str, Any] | None:
+    if isinstance(value, (bytes, str)):
+        try:
+            value = json.loads(value)
+        except (ValueError, RecursionError):
+            return None
+    return _record(value)
+
+
+def _record(value: object) -> Mapping[str, Any] | None:
+    fields = value if isinstance(value, Mapping) else fields_of(value)
+    return None if fields is None else {str(name): each for name, each in fields.items()}
+
+
+def _paths(values: Sequence[object], path: Path) -> Iterator[Path]:
+    records = [record for record in map(_record, values) if record is not None]
+    if len(records) == len(values) and len(path) < _DEPTH_MAX:
+        for name in dict.fromkeys(name for record in records for name in record):
+            yield from _paths([record.get(name, _ABSENT) for record in records], (*path, name))
+    elif len(set(map(_text, values))) > 1:  # unlike ==, this tells 1 from true, and NaN is NaN
+        yield path
+
+
+def _at(value: object, path: Path) -> object:
+    for name in path:
+        value = (_record(value) or {}).get(name, _ABSENT)
+    return value
+
+
+def _text(value: object) -> str:
+    def plain(other: object) -> object:
+        if isinstance(other, (set, frozenset)):
+            return sorted(other, key=repr)
+        return _record(other) or str(other)
+
+    if value is _ABSENT:
+        return "(absent)"
+    try:
+        return json.dumps(value, ensure_ascii=False, default=plain)
+    except (TypeError, ValueError, RecursionError):
+        return f"({type(value).__name__})"
+
+
+def _texts(values: Sequence[object]) -> list[str]:
+    texts = list(map(_text, values))
+    if max(map(len, texts), default=0) <= _TEXT_MAX // 2:
+        return texts
+    lists = [list(map(_text, each)) for each in values if isinstance(each, (list, tuple))]
+    common = set.intersection(*map(set, lists)) if len(lists) == len(values) else set()
+    own = [[item for item in each if item not in common] for each in lists]
+    shared = len(os.path.commonprefix(texts)) - _CONTEXT  # noqa: RUF071
+    if common and any(own):
+        texts = [f"[{', '.join(['…', *each])}]" for each in own]
+    elif len(set(texts)) > 1 and shared > 1:
+        texts = [f"…{text[shared:]}" for text in texts]
+    return [text if len(text) <= _TEXT_MAX else f"{text[: _TEXT_MAX - 1]}…" for text in texts]
