@@ -5,6 +5,8 @@
 
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/strong/container_header.h"
+#include "dynakv/domain/strong/container_part.h"
 #include "dynakv/domain/strong/record.h"
 
 namespace dynakv {
@@ -23,7 +25,15 @@ WallTime Got::wall_now() {
 Got got_of_stored(ObjectKind kind, Bytes stored, std::uint64_t scope,
                   std::optional<WallTime> wall) {
   if (kind == ObjectKind::strong) {
-    stored = strong::shown_object(unwrap(strong::decode_record(stored)).value);
+    strong::Value value = unwrap(strong::decode_record(stored)).value;
+    if (strong::is_container(value)) {
+      ByteReader in(strong::plain_bytes(value));
+      const strong::ContainerHeader header = strong::read_header(in);
+      const std::string words = "(" + std::string(strong::container_type_name(header.type)) +
+                                " of size " + std::to_string(header.count) + ")";
+      value.entries = strong::plain_entries(words, {}, {}, 0);
+    }
+    stored = strong::shown_object(value);
   }
   return {std::move(stored), scope, wall};
 }

@@ -77,7 +77,8 @@ class Got {
   std::optional<Object> decoded_;
 };
 
-/// What a read of this stored record alone would find. `scope` and `wall` are as for a Got.
+/// What a read of this stored record alone would find; of a container, its type and size in words.
+/// `scope` and `wall` are as for a Got.
 Got got_of_stored(ObjectKind kind, Bytes stored, std::uint64_t scope,
                   std::optional<WallTime> wall = std::nullopt);
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from dynakv import _core
+from dynakv._admin.bucket_changes import newest_layout
 from dynakv._admin.tombstones import stored_name
+from dynakv._admin.user_admin import UserAdmin
 from dynakv._common.exceptions import AuthError, ConfigError, DynakvError, ValueTooLarge
 from dynakv._data.requests import Connection
 from dynakv._server.status import members_near
@@ -45,14 +47,19 @@ def holdings(
     ids = [member.id for member in members]
     batch = connection.native.status(ids, *name, _TIMEOUT_S, 0, objects=True)
     batch.wait()
+    answers = batch.take_statuses()
+    versions = [it["layout_version"] for it in answers if not isinstance(it, DynakvError)]
+    if max(versions, default=0) > layout.version:  # the key may have another place and form
+        newest = UserAdmin(connection)._run(newest_layout(connection.native.layout), _TIMEOUT_S)
+        if newest.version > layout.version:
+            return holdings(connection, bucket, collection, key)
 
     def read(stored: bytes) -> GetResult[bytes] | None:
-        wall_ms = int(connection.wall_clock() * 1000)
-        return (
-            GetResult(key, layout._stored_got(name, stored, wall_ms), bytes_codec)
-            if stored
-            else None
-        )
+        if not stored:
+            return None
+        got = layout._stored_got(name, stored, int(connection.wall_clock() * 1000))
+        is_blank = got.context == _core.empty_context(*name)  # a strong key without a value
+        return None if is_blank else GetResult(key, got, bytes_codec)
 
     def holding(node: str, answer: _core.StatusFields | DynakvError) -> Holding:
         if isinstance(answer, AuthError):
@@ -72,5 +79,4 @@ def holdings(
         others = max(0, answer["counters"].get("hints_pending", 0) - len(hints))
         return Holding(node, read(own), hints, others)
 
-    answers = zip(members, batch.take_statuses(), strict=True)
-    return [holding(member.name, answer) for member, answer in answers]
+    return [holding(it.name, answer) for it, answer in zip(members, answers, strict=True)]

@@ -31,7 +31,7 @@ class RestoreReport(int):
     users : str
         "restored", "unchanged", "not restored", or "none" if the backup has no users.
     missing : tuple of str
-        What a partial restore or copy left out. Empty if it was complete.
+        What a partial restore or copy left out, or what a dry run would. Empty if it was complete.
     notes : tuple of str
         Settings that were not restored, and other facts for the operator.
     sources : tuple of str

@@ -60,22 +60,26 @@ class RestoreRun:
         except DynakvError as error:
             advice = f"The {self.verb} is incomplete ({counted(keys.counts.keys, 'key')} done)"
             raise reworded(error, f"{error.message}. {advice}; run it again") from None
-        gaps: list[DynakvError] = []
-        if keys.incomplete:
-            names = [f"{name_from(key)!r} in {name_from(of)!r}" for of, key in keys.incomplete]
-            words = f"these keys lack elements, and were left out: {some_of(names, ', ')}"
-            gaps.append(CorruptionError(words))
+        missing = list(redirect.missing) if redirect else []
         if absent:
             names = [quoted(key) for key in sorted(absent)]
-            gaps.append(ConfigError(f"the backup has no key or collection {some_of(names, ', ')}"))
-        gaps += map(ConfigError, redirect.missing if redirect else ())
-        if gaps and not self.partial:
-            raise reworded(gaps[0], f"{gaps[0].message}. The other keys are not affected")
+            missing.append(f"the backup has no key or collection {some_of(names, ', ')}")
+        if missing and not self.partial and not self.dry_run:
+            counts = keys.counts
+            raise ConfigError(
+                f"{'; '.join(missing)}. Of the other keys, {counts.restored:,} were written, "
+                f"{counts.unchanged:,} unchanged and {counts.skipped:,} skipped"
+            )
+        if keys.incomplete:
+            names = [f"{name_from(key)!r} in {name_from(of)!r}" for of, key in keys.incomplete]
+            missing.append(f"these keys lack elements, and were left out: {some_of(names, ', ')}")
+            if not self.partial:
+                raise CorruptionError(f"{missing[-1]}. The other keys are not affected")
         return RestoreReport(
             keys.counts.keys,
             **asdict(keys.counts),
             users=outcome,
-            missing=[*source.missing, *(gap.message for gap in gaps)],
+            missing=[*source.missing, *missing],
             notes=[*source.notes, *settings.notes],
             sources=source.locations,
             dry_run=self.dry_run,

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Sequence
 
 from dynakv._admin.clock_health import wrong_clocks
@@ -10,13 +12,23 @@ from dynakv._common.reading import by_name
 from dynakv._common.tables import ShownAsTable
 from dynakv._server.status import NodeStatus, state_in_words
 
+_CERTIFICATE_S_MIN = 14 * 86_400
 _FAULTS = ("node.corrupt_files", "node.disk_full", "node.store_background_errors")
 
 
 def _is_degraded(node: NodeStatus) -> bool:
     if node.state == "down":
         return not node.seen_by_peers
+    members = (peer for peer in node.peers if peer.in_layout)
+    if any(peer.state != "alive" or not peer.connected for peer in members):
+        return True
     return not node.ready or any(node.counters.get(name) for name in _FAULTS)
+
+
+def _needs_attention(node: NodeStatus) -> bool:
+    expiry = node.counters.get("node.certificate_expiry") or math.inf
+    is_short = bool(node.counters.get("node.disk_low")) or expiry - time.time() < _CERTIFICATE_S_MIN
+    return is_short or node.recovering or node.seen_by_peers
 
 
 def verdict(nodes: Sequence[NodeStatus], *, has_warnings: bool = False) -> str:
@@ -26,9 +38,7 @@ def verdict(nodes: Sequence[NodeStatus], *, has_warnings: bool = False) -> str:
     elif (
         has_warnings
         or any(symptoms(nodes).values())
-        or any(
-            it.recovering or it.seen_by_peers or it.counters.get("node.disk_low") for it in nodes
-        )
+        or any(map(_needs_attention, nodes))
         or wrong_clocks(nodes)
     ):
         words = "needs attention"

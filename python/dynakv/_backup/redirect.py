@@ -67,6 +67,8 @@ class Redirect:
     def warnings(self) -> list[str]:
         """What the target's conflict policy loses."""
         target = f"bucket {name_from(self._target)!r} has conflict={self._to['conflict']!r}"
+        if self._to["conflict"] == self._from["conflict"]:
+            target += " without single_partition"
         return [f"{target}, so {each}" for each in losses(self._from, self._to)]
 
     @property

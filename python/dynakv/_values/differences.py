@@ -20,7 +20,8 @@ _CONTEXT = 10  # characters that are kept of a long beginning which all values s
 def differing_paths(values: Sequence[object]) -> list[Path]:
     """Return the fields that are not equal in all values; none unless all are records.
 
-    A record is a mapping, an instance of a class that can be a codec, or a JSON object's bytes.
+    A record is a mapping, an instance of a class that can be a codec, or a JSON object's bytes. The
+    fields that suffice to tell the values apart come first.
 
     Examples
     --------
@@ -30,7 +31,16 @@ def differing_paths(values: Sequence[object]) -> list[Path]:
     records = list(map(_document, values))
     if len(records) < 2 or any(record is None for record in records):
         return []
-    return list(_paths(records, ()))
+    first, rest = [], []
+    groups: list[tuple[str, ...]] = [()] * len(records)
+    for path in _paths(records, ()):
+        finer = [(*group, _text(_at(it, path))) for group, it in zip(groups, records, strict=True)]
+        if len(set(finer)) > len(set(groups)):
+            first.append(path)
+            groups = finer
+        else:
+            rest.append(path)
+    return first + rest
 
 
 def field_texts(values: Sequence[object], paths: Sequence[Path]) -> list[list[str] | None]:
@@ -103,9 +113,18 @@ def _texts(values: Sequence[object]) -> list[str]:
     lists = [list(map(_text, each)) for each in values if isinstance(each, (list, tuple))]
     common = set.intersection(*map(set, lists)) if len(lists) == len(values) else set()
     own = [[item for item in each if item not in common] for each in lists]
-    shared = len(os.path.commonprefix(texts)) - _CONTEXT  # noqa: RUF071
-    if common and any(own):
-        texts = [f"[{', '.join(['…', *each])}]" for each in own]
-    elif len(set(texts)) > 1 and shared > 1:
-        texts = [f"…{text[shared:]}" for text in texts]
-    return [text if len(text) <= _TEXT_MAX else f"{text[: _TEXT_MAX - 1]}…" for text in texts]
+    short = [f"[{', '.join([f'{len(common)} shared', *each])}]" for each in own]
+    if not common or not any(own) or len(set(map(_cut, short))) < len(set(texts)):
+        short = [_from_difference(text, set(texts)) for text in texts]
+    return list(map(_cut, short))
+
+
+def _from_difference(text: str, others: set[str]) -> str:
+    """Leave out a long beginning that another text has too."""
+    lengths = (len(os.path.commonprefix([text, it])) for it in others - {text})  # noqa: RUF071
+    shared = max(lengths, default=0) - _CONTEXT
+    return f"…{text[shared:]}" if shared > 1 else text
+
+
+def _cut(text: str) -> str:
+    return text if len(text) <= _TEXT_MAX else f"{text[: _TEXT_MAX - 1]}…"

@@ -78,5 +78,6 @@ def print_report(
     for note in report.notes:
         if note not in said:
             say(f"note: {note}")
+    is_partial = "would be partial" if report.dry_run else "is partial"
     for missing in report.missing:
-        say(f"dynakv: warning: the {work} is partial: {missing}", stderr=True)
+        say(f"dynakv: warning: the {work} {is_partial}: {missing}", stderr=True)

@@ -75,7 +75,10 @@ def up(
     ] = False,
     as_json: Json = False,
 ) -> None:
-    """Run a local development cluster until Ctrl-C."""
+    """Run a local development cluster until Ctrl-C.
+
+    If the process of a node is killed, the other nodes go on, and the exit code is 1 in the end.
+    """
     if dashboard and process:
         raise typer.BadParameter("--dashboard cannot be combined with --process")
     mode: Literal["thread", "process"] = "process" if process else "thread"
@@ -95,22 +98,29 @@ def up(
     ):
         with unheard_is_fine():
             if as_json:
-                named = [_addresses_of(node) for node in cluster.nodes]
+                named = [_addresses_of(node) | _pid_of(node) for node in cluster.nodes]
                 print_data({"nodes": named, "mode": mode, "data_dir": str(cluster.data_dir)})
             else:
                 _introduce(cluster, temporary=directory is None)
         gone: set[str] = set()
+        has_failed = False
         while not stop.wait(LOOK_EVERY_S):
             ended = {node.name for node in cluster.nodes if not node.running} - gone
             if not ended:
                 continue
             names = ", ".join(sorted(ended))
-            if not _have_left(cluster, ended, stop):
-                say(f"dynakv: {names} stopped unexpectedly", stderr=True)
-                raise typer.Exit(FAILED)
             gone |= ended
+            if not _have_left(cluster, ended, stop):
+                has_failed = True
+                with unheard_is_fine():
+                    say(f"dynakv: {names} stopped unexpectedly", stderr=True)
+                if any(cluster.running):
+                    continue
+                break
             with unheard_is_fine():
                 say(f"{names} left the cluster; data handover is complete", stderr=as_json)
+    if has_failed:
+        raise typer.Exit(FAILED)
     if not as_json:
         say("all nodes stopped")
 
@@ -133,10 +143,14 @@ def _addresses_of(node: ClusterNode) -> dict[str, str]:
     return own | {protocol: address for protocol, address in ports.items() if address}
 
 
+def _pid_of(node: ClusterNode) -> dict[str, int]:
+    return {"pid": node.pid} if node.pid else {}
+
+
 def _introduce(cluster: dynakv.LocalCluster, *, temporary: bool) -> None:
     members = [node.member for node in cluster.nodes]
-    rows = [_addresses_of(node) for node in cluster.nodes]
-    print_table(["node", *list(rows[0])[1:]], [list(row.values()) for row in rows])
+    rows = [_addresses_of(node) | _pid_of(node) for node in cluster.nodes]
+    print_table(["node", *list(rows[0])[1:]], [list(map(str, row.values())) for row in rows])
     say("")
     at = ",".join(each.address for each in members)
     say(f"try      dynakv status --at {members[0].address}")

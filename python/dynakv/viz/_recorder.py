@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import time
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Literal, TypeVar, cast
 
@@ -19,7 +20,7 @@ from dynakv._values.results import GetResult, PutResult, StandIn
 from dynakv._values.siblings import Dot
 
 B = TypeVar("B", bound=Bucket[Any])
-_Who = tuple[str, str]  # the names of a client and its bucket
+_Who = tuple[str, Bucket[Any]]  # a client's name, and its handle
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +54,8 @@ class Recorded:
         The fallback nodes that stored a hint, each with the unavailable owner that it is for.
     action, result, token, ttl
         Of a simulation's operation; see `dynakv.sim.Operation`.
-    bucket : str
+    bucket, conflict : str
+        The bucket and its conflict policy. Only a recorder knows the policy.
     """
 
     began: float
@@ -74,6 +76,7 @@ class Recorded:
     token: int | None = None
     ttl: float | None = None
     bucket: str = "default"
+    conflict: str = "siblings"
 
 
 class Recorder:
@@ -116,7 +119,7 @@ class Recorder:
             raise ArgumentTypeError(
                 f"a recorder watches a Client or Bucket, not {type(client).__name__}"
             )
-        who = name, client.name
+        who = name, client
         for verb in ("get", "put", "delete"):
             setattr(client, verb, self._recording(getattr(client, verb), verb, who))
         for verb in ("get", "put"):
@@ -168,7 +171,9 @@ class Recorder:
         self, who: _Who, verb: str, began: float, key: Any, value: object, result: object
     ) -> None:
         name, bucket = who
-        fields: dict[str, Any] = {"outcome": "ok", "value": value, "bucket": bucket}
+        fields: dict[str, Any] = {"outcome": "ok", "value": value, "bucket": bucket.name}
+        with suppress(DynakvError):  # the client is closed
+            fields["conflict"] = bucket.properties.conflict
         if isinstance(result, PutResult):
             fields |= {"dot": result.dot, "context": result.context, "acked": result.acked}
             fields["hinted"] = result.hinted

@@ -105,7 +105,7 @@ def replicas_figure(source: object, key: bytes, bucket: str, width: int) -> Figu
         for number, each in enumerate(held)
     ]
     unknown = [each.node for each in held if each.problem and each.node in place.owners]
-    known = [r["versions"] for r in rows if r["node"] in place.owners and r["node"] not in unknown]
+    known = [_content(it.stored) for it in held if it.node in place.owners and not it.problem]
     agree = all(each == known[0] for each in known)
     words = f"The owners{' that answer' if unknown else ''} {'agree' if agree else 'differ'}."
     words = words if known else "No owner answers."
@@ -148,6 +148,15 @@ def _differing_fields(held: Sequence[Holding]) -> dict[bytes, str]:
     paths = differing_paths(values)[:_FIELDS_MAX]
     texts = field_texts(values, paths) if paths else []
     return {value: ", ".join(each or ()) for value, each in zip(values, texts, strict=False)}
+
+
+def _content(stored: GetResult[bytes] | None) -> object:
+    """Return what is equal for two replicas exactly if they hold the same."""
+    if stored is None:
+        return None
+    if stored._typed is not None and stored.exists:  # one sibling stands for many writes
+        return stored._typed, bytes(stored.context)
+    return [(it.dot, it.raw) for it in stored.siblings]
 
 
 def _versions(stored: GetResult[bytes] | None, differing: dict[bytes, str]) -> list[dict[str, str]]:
@@ -249,6 +258,6 @@ def _boxes(
                 class_=outline,
                 stroke_width=0.8,
             ),
-            label(text, x + 6, y + 20, "strong", width=width - 10),
+            label(text, x + 6, y + 20, "strong", width=width - 10, size=13.5),
             label(caption, x + 6, y + 35, "soft small", width=width - 10, size=11),
         )

@@ -129,8 +129,8 @@ def _notes(cluster: Cluster, drawn: Sequence[str], shown: str | None, fold: str)
     notes = [thin_words(cluster.owned, shown)]
     if shown is None:
         notes.append(
-            "Each node owns slots all around the ring. Stripes show one slot in "
-            f"{SLOT_COUNT // ARCS}, in the colour of its first owner."
+            "Nodes own slots all around the ring, wherever they are drawn. Stripes show "
+            f"one slot in {SLOT_COUNT // ARCS}, by its first owner."
         )
     else:
         notes.append(f"{fold[0].upper()}{fold[1:]}.")
@@ -161,7 +161,7 @@ def _fold(owned: Ownership, shown: str | None) -> str:
         return thin if owned.is_moving else ""
     return (
         f"simplified: only the {counted(owned.read[shown], 'slot')} of {shown} are drawn, in "
-        f"{BINS} arcs of {SLOT_COUNT // BINS} slots; darker means more"
+        f"{BINS} blue arcs of {SLOT_COUNT // BINS} slots; darker means more"
     )
 
 

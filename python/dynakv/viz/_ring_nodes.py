@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from dynakv._admin.ownership import Ownership
 from dynakv.viz._placement import Placement
 from dynakv.viz._ring_circle import CENTER, OUTER, position
-from dynakv.viz._style import BAD, WARN, WIDTH, arrow, cross, fit, label, member_marker, text_width
+from dynakv.viz._style import BAD, WIDTH, arrow, cross, fit, label, member_marker, text_width
 from dynakv.viz._svg import Element, group, path
 
 NODES_MAX = 30
@@ -51,7 +51,7 @@ class Cluster:
             if name in standing_in:
                 roles[name] = f"stands in for {down[0]}" if len(down) == 1 else "stands in"
             elif i <= _FALLBACKS_MAX:
-                roles[name] = f"fallback {i}"
+                roles[name] = "fallback" if standing_in else f"fallback {i}"
         return roles
 
 
@@ -94,7 +94,7 @@ def pin(at: Point, text: str = "") -> Element:
 
 def _arrow(to: Point, role: str, *, is_down: bool) -> Element:
     is_idle = role.startswith("fallback")
-    stroke = BAD if is_down else WARN if role.startswith("stands in") else None
+    stroke = BAD if is_down else None
     width = 1.2 if is_idle or is_down else 2.4
     return arrow(CENTER, to, stroke=stroke, dashed=is_idle or is_down, width=width, short=10)
 
@@ -155,6 +155,6 @@ def _node(cluster: Cluster, name: str, role: str, at: Point, *, is_roomy: bool) 
         return made.add(
             text, label(share, left, y + 12, "soft small", anchor=anchor, width=room, size=11)
         )
-    if text_width(heading + remarks) + text_width(f" {slots}", 11) <= room:
-        text.add(Element("tspan", f" {slots}", class_="soft small"))
+    if text_width(heading + remarks) + text_width(f" · {slots}", 11) <= room:
+        text.add(Element("tspan", f" · {slots}", class_="soft small"))
     return made.add(text)

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any, Protocol, cast
 
 from dynakv._admin.admin import Admin
 from dynakv._admin.ownership import OwnersLike
 from dynakv._admin.sick_nodes import symptoms
 from dynakv._common.arguments import bucket_name
-from dynakv._common.exceptions import ArgumentTypeError
+from dynakv._common.exceptions import ArgumentTypeError, ClosedError
 from dynakv._common.reading import by_name
 from dynakv._data.ranges import CollectionBase
 from dynakv._data.requests import BucketBase, Connection
@@ -108,7 +108,8 @@ def states_of(source: object) -> dict[str, str]:
     """Return how the members are, by name, where the source knows; otherwise nothing."""
     if isinstance(source, Simulation):
         return {node.name: node.state for node in source.nodes}
-    with connection_of(source) as connection:
+    nodes = []
+    with suppress(ClosedError), connection_of(source) as connection:  # its layout is still known
         nodes = Admin(connection).status() if connection else []
     symptom = symptoms(nodes)
     words = {node.name: state_in_words(node, symptom[node.id]) for node in nodes}

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from statistics import fmean
 
 from dynakv._common.reading import counted
-from dynakv._values.differences import Path, field_texts
+from dynakv._values.differences import Path, differing_paths, field_texts
 from dynakv.viz._style import GOOD, NEUTRAL, WARN, WIDTH, arrow, label, page, wrap
 from dynakv.viz._svg import Element, group, path
 from dynakv.viz._version_graph import Version, generations, name_of
@@ -30,22 +30,23 @@ class _Place:
 
 
 def draw(
-    title: str, description: str, found: list[Version], paths: Sequence[Path], dropped: int
+    title: str, description: str, found: list[Version], dropped: int, *, shows_fields: bool
 ) -> Element:
-    """Return the picture. Boxes show the fields of `paths`, if there are any, instead of values."""
+    """Return the picture. Boxes may show the fields in which siblings differ instead of values."""
     whole_rows = generations(found)[-_ROWS_MAX:]
     rows = [
         sorted(sorted(row, key=lambda i: not found[i].present)[:_BOXES_MAX]) for row in whole_rows
     ]
-    drawn = [i for row in rows for i in row]
-    texts = field_texts([found[i].content for i in drawn], paths[:_LINES_MAX]) if paths else []
-    fields = dict(zip(drawn, texts, strict=False))
+    forks = [[found[i].content for i in row if found[i].is_sibling] for row in whole_rows]
+    differing = [differing_paths(fork) if shows_fields else [] for fork in forks]
     body, top = group(), _TOP
     ends: dict[int, tuple[float, float]] = {}  # where the arrows of a write go on from
     for number, (row, whole) in enumerate(zip(rows, whole_rows, strict=True)):
         awaited = {j for later in rows[number + 1 :] for i in later for j in found[i].parents}
         places = _arranged(row, [j for j in ends if j in awaited], found, ends)
         boxes = [place for place in places if place.is_box]
+        paths = differing[number]
+        fields = _fields(found, row, paths or _nearest(differing, number))
         lines = [_lines(found[it.index], fields.get(it.index), it.width) for it in boxes]
         heading, comment = _comment([found[i] for i in whole], found, paths)
         remarks = wrap(comment, _COMMENT_WIDTH, 12, 7) if comment else []
@@ -75,6 +76,17 @@ def draw(
     if older := dropped + len(found) - sum(map(len, whole_rows)):
         words = f"{counted(older, 'older write')} omitted. {words}"
     return page(top - _GAP + 24, title, description, words).add(body)
+
+
+def _nearest(differing: list[list[Path]], row: int) -> list[Path]:
+    """Return the fields of the conflicts just before and just after a row."""
+    sides = (reversed(differing[:row]), differing[row + 1 :])
+    return list(dict.fromkeys(it for side in sides for it in next(filter(None, side), [])))
+
+
+def _fields(found: list[Version], row: list[int], paths: list[Path]) -> dict[int, list[str] | None]:
+    texts = field_texts([found[i].content for i in row], paths[:_LINES_MAX]) if paths else []
+    return dict(zip(row, texts, strict=False))
 
 
 def _arranged(
@@ -119,8 +131,6 @@ def _comment(row: list[Version], found: list[Version], paths: Sequence[Path]) ->
         if len(siblings) == len(writers) == 2 and all(writers):
             words = f"{_listed(writers)} had not seen each other's write, so neither replaced the "
             words += "other."
-        if all(version.present for version in siblings):
-            words += " A read returns all of them."
         if paths:
             names = [".".join(each) for each in paths[:_LINES_MAX]]
             names += [f"{len(paths) - _LINES_MAX} more"] * (len(paths) > _LINES_MAX)
@@ -130,7 +140,7 @@ def _comment(row: list[Version], found: list[Version], paths: Sequence[Path]) ->
         return f"{len(row)} concurrent writes", f"None had seen another.{omitted}"
     (version,) = row
     merged = sum(found[j].dot is not None for j in version.parents)
-    if merged > 1:
+    if merged > 1 and version.may_have_siblings:
         who = version.writer or "The writer"
         what = "deleted them" if version.dot is None else "wrote one value, which replaced them"
         return (
@@ -145,13 +155,15 @@ def _box(version: Version, lines: list[str], place: _Place, top: float, height: 
     action = "delete" if version.dot is None else "put"
     heading = " ".join(filter(None, (version.writer and f"{version.writer}:", action)))
     if version.node:
-        heading += f" at {version.node}"
+        heading += f" through {version.node}"
     elif version.written_at is not None:
         heading += f" at {version.written_at:%H:%M:%S} UTC"
     fill = WARN if version.is_sibling else GOOD if version.present else NEUTRAL
     state = "sibling" if version.is_sibling else "current" if version.present else "replaced"
     if version.dot is None or not (version.is_sibling or version.present or version.superseded):
         state = ""
+    elif version.is_sibling and version.superseded and room > 200:
+        state = "sibling, now replaced"
     shape = {"x": left, "y": top, "width": place.width, "height": height, "rx": 6}
     stroke = 2.5 if version.present else 0.8
     made = group(

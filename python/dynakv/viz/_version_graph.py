@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import datetime
+from typing import Any
 
 from dynakv._common.exceptions import DynakvError
 from dynakv._common.reading import readable
 from dynakv._core import Context
-from dynakv._values.results import GetResult, PutResult
+from dynakv._sim.operation_words import contents
+from dynakv._values.results import CONTAINER_TYPES, GetResult, PutResult
 from dynakv._values.siblings import Dot, Sibling
 from dynakv.viz._recorder import Recorded, operation_of
 
@@ -31,6 +33,7 @@ class Version:
     seen: int = 0  # a bit for each write before it that it had seen
     content: object = None  # as it was last read, or else as it was written
     written_at: datetime | None = None
+    may_have_siblings: bool = True
     is_sibling: bool = False  # it has stood beside another value
 
 
@@ -53,7 +56,7 @@ def collect(
             isinstance(item, Recorded) and item.verb == "get" and item.context is not None
         ):
             siblings = (
-                [(each.dot, _decoded(each), each.context) for each in item.siblings]
+                [(each.dot, _decoded(item, each), each.context) for each in item.siblings]
                 if isinstance(item, GetResult)
                 else list(item.siblings)
             )
@@ -87,6 +90,7 @@ def collect(
         version.node = item.acked[0] if item.acked else ""
         if isinstance(item, Recorded):
             version.writer, version.content = item.client, item.value
+            version.may_have_siblings = item.conflict == "siblings"
             version.value = "" if item.verb == "delete" else _told(show, item.value)
         if item.dot is not None:
             by_dot[item.dot] = version
@@ -98,8 +102,10 @@ def collect(
     return found[dropped:], read, first_key, dropped
 
 
-def _decoded(sibling: Sibling[object]) -> object:
+def _decoded(found: GetResult[Any], sibling: Sibling[object]) -> object:
     """A value that the codec refuses is still worth a look."""
+    if found.type in CONTAINER_TYPES:
+        return contents(found)[0]
     try:
         return sibling.value
     except DynakvError:
@@ -135,7 +141,7 @@ def relate(found: list[Version]) -> None:
             found[j].superseded = True
         if len(merged := [found[j] for j in version.parents if found[j].dot]) > 1:
             for each in merged:
-                each.is_sibling = True
+                each.is_sibling |= each.may_have_siblings
 
 
 def generations(found: list[Version]) -> list[list[int]]:

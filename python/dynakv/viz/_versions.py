@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, cast
 
+from dynakv._admin.tombstones import stored_name
 from dynakv._backup.requests import Requests
 from dynakv._common.arguments import encode_key
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._common.reading import counted, readable
 from dynakv._common.tables import table
-from dynakv._data.requests import BucketBase
+from dynakv._data.requests import BucketBase, Connection
+from dynakv._values.codecs import bytes_codec
 from dynakv._values.differences import differing_paths, field_texts
 from dynakv._values.results import GetResult, PutResult
 from dynakv.viz._figure import Figure
 from dynakv.viz._recorder import Recorded
-from dynakv.viz._sources import Key
+from dynakv.viz._sources import ITS_BUCKET, Key, bucket_for, collection_of, connection_of
 from dynakv.viz._style import label, page
 from dynakv.viz._version_drawing import draw
 from dynakv.viz._version_graph import (
@@ -28,12 +30,16 @@ from dynakv.viz._version_graph import (
     shown,
 )
 
-_FIELDS_MAX = 20
+_FIELDS_MAX, _VALUE_MAX = 20, 200
 _READ_TIMEOUT_S = 5.0
 
 
 def versions(
-    source: object, key: Key | None = None, *, show: Callable[[Any], str] | None = None
+    source: object,
+    key: Key | None = None,
+    *,
+    show: Callable[[Any], str] | None = None,
+    bucket: str = ITS_BUCKET,
 ) -> Figure:
     """Draw the causal history of a key from top to bottom, with concurrent writes side by side.
 
@@ -52,16 +58,21 @@ def versions(
         The key to draw, if the source covers several.
     show : callable, optional
         Converts a value to the short label in its box.
+    bucket : str, optional
+        The key's bucket. Default: that of a handle; of recorded operations, any.
     """
     wanted = None if key is None else encode_key(key)
-    if isinstance(source, BucketBase):
-        source = _read(source, wanted)
+    with connection_of(source) as connection:
+        if connection is not None:
+            source = _read(connection, source, bucket_for(source, bucket), wanted)
     items = [source] if isinstance(source, (GetResult, PutResult, Recorded)) else source
     if not isinstance(items, Iterable):
         raise ArgumentTypeError(
             "versions needs a Recorder, a bucket, or the results of puts and gets in their order, "
             f"not {type(source).__name__}"
         )
+    if bucket is not ITS_BUCKET:
+        items = [each for each in items if getattr(each, "bucket", bucket) == bucket]
     found, read, first_key, dropped = collect(items, wanted, show or shown)
     named = readable(wanted if wanted is not None else (first_key or b""))
     if not found:
@@ -72,11 +83,12 @@ def versions(
             version.present = version.dot is not None and not version.superseded
     lanes = actors_of(found)
     present = [version for version in found if version.present]
+    plural = "siblings" if all(it.may_have_siblings for it in present) else "of them concurrent"
     title = f"Versions of {named}: {counted(len(found), 'write')}, " + (
-        f"{len(present)} siblings" if len(present) > 1 else f"{len(present) or 'no'} current value"
+        f"{len(present)} {plural}" if len(present) > 1 else f"{len(present) or 'no'} current value"
     )
     for version in present:
-        version.is_sibling |= len(present) > 1
+        version.is_sibling |= len(present) > 1 and version.may_have_siblings
     rows = generations(found)
     forks = [[found[i] for i in row if found[i].is_sibling] for row in rows]
     siblings = next((fork for fork in reversed(forks) if len(fork) > 1), [])
@@ -87,11 +99,11 @@ def versions(
         description += f" {counted(dropped, 'older write')} omitted."
     data = _data(named, found, lanes, dropped)
     data["differing_fields"] = [".".join(path) for path in paths]
-    root = draw(title, description, found, paths, dropped)
+    root = draw(title, description, found, dropped, shows_fields=show is None)
     lines = [
         [
             each["dot"],
-            each["value"],
+            each["value"][:_VALUE_MAX] + "…" * (len(each["value"]) > _VALUE_MAX),
             each["writer"],
             each["node"],
             ", ".join(each["replaced"]),
@@ -111,12 +123,13 @@ def versions(
     return Figure(title, root, text, data)
 
 
-def _read(bucket: BucketBase[Any], key: bytes | None) -> GetResult[Any]:
+def _read(connection: Connection, source: object, bucket: str, key: bytes | None) -> GetResult[Any]:
     if key is None:
-        raise ConfigError("versions needs a key when it is given a client or bucket")
-    requests = Requests(bucket._connection, _READ_TIMEOUT_S)
-    (got,) = requests.read(bucket._name, [bucket._stored_key(key)]).wait()
-    return GetResult(key, got, bucket.codec)
+        raise ConfigError("versions needs a key when it is given a cluster, client or bucket")
+    keyspace, stored_key = stored_name(bucket, collection_of(source), key)
+    (got,) = Requests(connection, _READ_TIMEOUT_S).read(keyspace, [stored_key]).wait()
+    is_own = isinstance(source, BucketBase) and source.name == bucket
+    return GetResult(key, got, cast("BucketBase[Any]", source).codec if is_own else bytes_codec)
 
 
 def _data(named: str, found: list[Version], lanes: dict[int, str], dropped: int) -> dict[str, Any]:

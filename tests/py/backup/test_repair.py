@@ -59,8 +59,12 @@ def test_an_exact_key_spares_its_namesakes(saved, run_cli):
     assert values(kv.bucket("users")) == before
     run_cli(*command, "--key", "ann")
     assert values(kv.bucket("users")) == before | {"ann": [b"old"], "ann/1": [b"old"]}
-    failed = run_cli(*command, "--key", "annette", "--key", "an", exits=2)
-    assert "the backup has no key or collection an." in failed.stderr
+    command += ["--key", "annette", "--key", "an"]
+    foretold = run_cli(*command, "--dry-run")
+    assert "users/annette" in foretold.stdout
+    assert "no key or collection an" in foretold.stderr
+    failed = run_cli(*command, exits=2)
+    assert "no key or collection an. Of the other keys, 1 were written" in failed.stderr
     assert kv.bucket("users").get("annette").value == b"old"
 
 

@@ -492,6 +492,23 @@ def test_up_goes_on_without_a_node_that_left(mode: str) -> None:
 
 
 @pytest.mark.extended
+def test_up_goes_on_without_a_node_that_was_killed() -> None:
+    pipe = subprocess.PIPE
+    with subprocess.Popen(
+        command("up", "--json", "--process"), stdout=pipe, stderr=pipe
+    ) as process:
+        try:
+            first, second, _ = read_json(process)["nodes"]
+            os.kill(second["pid"], signal.SIGKILL)
+            assert b"n1 stopped unexpectedly" in process.stderr.readline()
+            with dynakv.connect(first["address"]) as client:
+                client.put("k", b"v")
+        finally:
+            status = stop(process, signal.SIGINT)
+        assert status == FAILED
+
+
+@pytest.mark.extended
 def test_serve_alone_keeps_its_data(tmp_path: Path) -> None:
     (tmp_path / "node.toml").write_text(f'data_dir = "{tmp_path}/data"\nn = 1\n')
     arguments = ["serve", "-c", str(tmp_path / "node.toml"), "--name", "solo"]

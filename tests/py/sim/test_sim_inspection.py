@@ -161,7 +161,7 @@ def test_the_timeline_shows_who_held_a_lock(used):
     )
     assert ann["end"] - ann["start"] == pytest.approx(2)
     assert ann["end"] < bob["start"]
-    assert "add 5 → 5 (n)" in figure.text()
+    assert "add 5 → 5 (n in bucket s)" in figure.text()
     assert "operate" not in figure.text() + figure.svg()
     assert "<x>" not in figure.svg()
 

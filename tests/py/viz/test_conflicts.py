@@ -53,7 +53,7 @@ def test_a_fork_and_a_join(codec):
     first, left, right, last = boxes(figure)
     assert first[0] < left[0] == right[0] < last[0]
     assert left[1] < first[1] == last[1] < right[1]
-    assert left[2].startswith("ann: put at n")
+    assert left[2].startswith("ann: put through n")
     assert 'items: ["milk"] sibling' in left[2]
     assert 'items: ["eggs"] sibling' in right[2]
     assert "ann and bob had not seen each other's write" in words(figure)
@@ -80,6 +80,7 @@ def test_the_loser_of_an_lww_bucket_is_no_sibling():
     recorder = viz.Recorder(sim)
     for name in ("ann", "bob"):
         (client := recorder.watch(sim.client(name).bucket("b"), name)).put("k", name.encode())
+    assert "sibling" not in words(viz.versions(recorder))
     client.get("k")
     assert "sibling" not in words(viz.versions(recorder))
 
@@ -88,9 +89,37 @@ def test_long_lists_and_texts_show_where_they_differ():
     common = [f"item {number}" for number in range(50)]
     values = [{"a": [*common, end], "b": "x" * 99 + end} for end in ("milk", "eggs")]
     assert field_texts(values, differing_paths(values))[1] == [
-        'a: […, "eggs"]',
+        'a: [50 shared, "eggs"]',
         'b: …xxxxxxxxxxeggs"',
     ]
+
+
+def test_each_conflict_has_its_own_fields():
+    sim = dynakv.Simulation(3, seed=1)
+    recorder = viz.Recorder(sim)
+    clients = [
+        recorder.watch(sim.client(it).bucket("b", codec=dynakv.json_codec), it) for it in "xy"
+    ]
+    for field in "ab":
+        for number, client in enumerate(clients):
+            client.put("k", {"a": 9, "b": 9, field: number})
+        clients[0].get("k")
+        clients[0].put("k", {"a": 9, "b": 9})
+        clients[1].get("k")
+    text = words(viz.versions(recorder))
+    assert text.index("field a.") < text.index("a: 1") < text.index("field b.") < text.index("b: 1")
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        [{"i": [*range(50), *end]} for end in ([7], [7, 7], [99])],
+        [{"i": text} for text in ("a" * 100 + "X", "a" * 100 + "Y", "b")],
+        [dict(zip("abcde", digits, strict=True)) for digits in ("00000", "11110", "11111")],
+    ],
+)
+def test_values_that_differ_look_different(values):
+    assert len(set(map(tuple, field_texts(values, differing_paths(values)[:3])))) == 3
 
 
 _DOCUMENTS = st.dictionaries(

@@ -87,8 +87,8 @@ def test_a_reader_breaks_the_cluster_and_exports_a_test(page, tmp_path):
     left, right = play.locator(".dynakv-left"), play.locator(".dynakv-right")
     expect(play).to_contain_text("The ring")
     times = []
-    first, replicas = (it.bounding_box() for it in (play, play.locator(".dynakv-replicas")))
-    assert replicas["y"] + replicas["height"] - first["y"] < 450, "they are beside the buttons"
+    replicas = play.locator(".dynakv-replicas").bounding_box()
+    assert replicas["y"] + replicas["height"] < 850, "a window of 1440 x 900 shows them"
 
     def click(name, within=play):
         button = within.get_by_role("button", name=name, exact=True)

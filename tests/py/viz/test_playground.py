@@ -116,7 +116,7 @@ def follow(exercise):
     """Click the buttons that an exercise has in italics; yield the playground after each step."""
     cells = ["".join(cell["source"]) for cell in json.loads(NOTEBOOK.read_text())["cells"]]
     play = eval(cells[1].splitlines()[-1])
-    steps = re.search(rf"\*\*{exercise}\.\*\*\n((?: +- .*\n)+)", cells[0])[1]
+    steps = re.search(rf"\*\*{exercise}\.\*\*\n((?: +- .*\n)+)", cells[2])[1]
     for step in steps.splitlines():
         for button, side in re.findall(r"\*(.+?)\*(?: for the (left|right) client)?", step):
             click(play, button, side == "right")

@@ -145,3 +145,29 @@ def test_the_notebook_writes_nothing_to_a_given_address(five, tmp_path):
     assert "2 siblings  b'ann'" in printed
     assert "{'items': ['eggs', 'milk']}" in printed or "{'items': ['milk', 'eggs']}" in printed
     assert len(five.client().bucket("carts").get("ann").siblings) == 2
+
+
+def test_a_split_cluster_is_degraded_and_its_sets_differ():
+    sim = dynakv.Simulation(4, seed=1, buckets={"typed": {"conflict": "crdt"}})
+    kv = sim.client()
+    members = kv.bucket("typed").set("k")
+    members.add(*(f"m{number:02}" for number in range(20)), w="all")
+    members.add("zz", w="all")
+    assert "{m00, m01" in viz.versions(kv, "k", bucket="typed").text()
+    last = sim.where("k", bucket="typed")[2]
+    sim.partition([last], [node for node in range(4) if node != last])
+    sim.run_for(10)
+    members.remove("m15")
+    assert not viz.replicas(sim, "k", bucket="typed").data()["agree"]
+    assert "is degraded" in kv.admin.status()._repr_html_()
+
+
+def test_a_new_redis_database_is_drawn_through_an_older_client_and_a_ring_through_a_closed_one():
+    redis = pytest.importorskip("redis")
+    with dynakv.LocalCluster(1, storage="memory", resp=True, resp_consistency="strong") as cluster:
+        kv = cluster.client()
+        host, _, port = cluster.resp_addresses[0].rpartition(":")
+        with redis.Redis(host, int(port), db=3) as client:
+            client.rpush("jobs", 1, 2, 3)
+        assert held(viz.replicas(kv.bucket("db3"), "jobs")) == {"n0": ["(list of size 3)"]}
+    assert viz.ring(kv).data()["nodes"][0]["state"] == "unknown"

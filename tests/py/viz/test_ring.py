@@ -76,7 +76,7 @@ def test_the_node_that_is_said_to_stand_in_gets_the_hint():
     sim.client().put("cart", b"tea")
     sim.run_for(1)
     said = remarks(viz.ring(sim, keys=["cart"]))
-    assert (said[walk[1]], said[walk[3]]) == ("down, owner 2", "down, fallback 1")
+    assert (said[walk[1]], said[walk[3]]) == ("down, owner 2", "down, fallback")
     assert [said[hint.node] for hint in sim.hints] == [f"stands in for {walk[1]}"]
 
 
