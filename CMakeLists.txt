@@ -14,6 +14,7 @@ option(DYNAKV_REQUIRE_LICENCES "a portable build fails if it lacks the licence o
 # Only for CI: a user's compiler may be newer than ours.
 option(DYNAKV_WERROR "warnings are errors" OFF)
 option(DYNAKV_ASSERTIONS "check the preconditions of the standard library" OFF)
+option(DYNAKV_ROCKSDB "keep data on disk, which needs Linux; otherwise only in memory" ON)
 option(DYNAKV_LUA "run scripts, which needs Lua 5.1 compiled as C++" ON)
 option(DYNAKV_FUZZ "build the fuzzer, which needs Clang" OFF)
 option(DYNAKV_BENCH "build the benchmarks" OFF)
@@ -43,21 +44,25 @@ dynakv_add_layer(node USES base domain protocol adapters sockets
 if(DYNAKV_PYTHON)
   dynakv_add_python_module()
 endif()
-dynakv_add_layer(adapters USES base domain protocol
-                 THIRD_PARTY RocksDB::rocksdb-shared dynakv_cereal dynakv_lua Threads::Threads)
+dynakv_add_layer(adapters USES base domain protocol system
+                 THIRD_PARTY dynakv_rocksdb dynakv_cereal dynakv_lua Threads::Threads)
 dynakv_add_layer(sim USES base domain protocol adapters)
-dynakv_add_sockets(USES base domain protocol
+dynakv_add_sockets(USES base domain protocol system
                    THIRD_PARTY dynakv_asio dynakv_beast OpenSSL::SSL Threads::Threads)
 dynakv_add_layer(domain USES base)
+dynakv_add_system(USES base THIRD_PARTY Threads::Threads)
 dynakv_add_log(${dynakv_spdlog})
 dynakv_add_layer(base THIRD_PARTY dynakv_abseil dynakv_expected dynakv_xxhash)
 # With -Og, GCC cannot inline what xxHash 0.8.3 requires it to.
 target_compile_options(dynakv_base PRIVATE $<$<CONFIG:Quick>:-O2>)
 dynakv_wrap_new()
+if(NOT DYNAKV_ROCKSDB)
+  target_compile_definitions(dynakv_node PUBLIC DYNAKV_WITHOUT_ROCKSDB)
+endif()
 
 if(DYNAKV_TESTS OR NOT DYNAKV_PYTHON)
   dynakv_add_sim_run(USES base domain protocol adapters sim
-                     THIRD_PARTY RocksDB::rocksdb-shared Threads::Threads)
+                     THIRD_PARTY dynakv_rocksdb Threads::Threads)
   dynakv_add_tools(USES base domain)
 endif()
 

@@ -34,6 +34,18 @@ endif()
 # Nobody replaces our functions as a library is loaded. Unless it is told so, GCC inlines none that
 # other files can call into position-independent code.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
+# A seed must give the same run on each platform: no unsigned char, and no fused multiply-add. The
+# CRC instructions are optional only in ARMv8.0, where nearly every processor has them too.
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64")
+  add_compile_options(-fsigned-char -ffp-contract=off)
+  if(NOT APPLE)
+    add_compile_options(-march=armv8-a+crc)
+  endif()
+endif()
+if(WIN32)  # Windows 10, and <windows.h> without the macros that collide with our names
+  add_compile_definitions(_WIN32_WINNT=0x0A00 WIN32_LEAN_AND_MEAN NOMINMAX NOGDI)
+  link_libraries(ws2_32 mswsock)
+endif()
 if(DYNAKV_WERROR)
   add_compile_options(-Werror)
 endif()
@@ -86,7 +98,7 @@ if(DYNAKV_FUZZ)
 endif()
 
 # A program that never touches RocksDB must not load it only because an adapter is in the archive.
-if(NOT APPLE)
+if(NOT APPLE AND NOT WIN32)
   add_link_options(LINKER:--as-needed)
 endif()
 

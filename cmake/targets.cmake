@@ -3,6 +3,7 @@
 #   cpp/dynakv/<layer>/**/*.cc       library dynakv_<layer>
 #   cpp/dynakv/adapters/asio/*.cc    library dynakv_sockets, which the simulator does without; also
 #                                    the folders beast and openssl
+#   cpp/dynakv/adapters/system/*.cc  library dynakv_system, with the sources for this system
 #   cpp/sim_run/*.cc                 program dynakv_sim_run, and library dynakv_sim_store for tests
 #   cpp/sim_run/frontends/*.cc       library dynakv_sim_frontends, for that program and for tests
 #   cpp/tools/<x>.cc                 program dynakv_<x>
@@ -22,10 +23,20 @@ function(dynakv_link target)
   endforeach()
 endfunction()
 
+# dynakv_omit_rocksdb(<list of sources>): in a build without RocksDB, removes those that need it.
+function(dynakv_omit_rocksdb name)
+  if(NOT DYNAKV_ROCKSDB)
+    list(FILTER ${name} EXCLUDE REGEX
+         "/adapters/rocksdb/|/(open_directory|stored_copies|bind_store)\\.cc$")
+    set(${name} ${${name}} PARENT_SCOPE)
+  endif()
+endfunction()
+
 # dynakv_add_layer(<layer> [USES <layer>...] [THIRD_PARTY <target>...])
 function(dynakv_add_layer layer)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/${layer}/*.cc)
-  list(FILTER sources EXCLUDE REGEX "/adapters/(asio|beast|openssl)/|/log\\.cc$")
+  list(FILTER sources EXCLUDE REGEX "/adapters/(asio|beast|openssl|system)/|/log\\.cc$")
+  dynakv_omit_rocksdb(sources)
   if(layer STREQUAL adapters AND NOT DYNAKV_LUA)
     list(FILTER sources EXCLUDE REGEX "/adapters/lua/")
     list(APPEND sources ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/lua/lua_disabled.cc)
@@ -48,6 +59,24 @@ function(dynakv_add_sockets)
                                       ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/beast/*.cc
                                       ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/openssl/*.cc)
   dynakv_add_layer_library(sockets SOURCES ${sources} ${ARGN})
+endfunction()
+
+# dynakv_add_system([USES <layer>...] [THIRD_PARTY <target>...])
+function(dynakv_add_system)
+  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/system/*.cc)
+  if(WIN32)
+    list(FILTER sources EXCLUDE REGEX "_(linux|macos|posix)\\.cc$")
+  elseif(APPLE)
+    list(FILTER sources EXCLUDE REGEX "_(linux|windows)\\.cc$")
+  else()
+    list(FILTER sources EXCLUDE REGEX "_(macos|windows)\\.cc$")
+  endif()
+  dynakv_add_layer_library(system SOURCES ${sources} ${ARGN})
+  if(WIN32)  # its headers depend on their order, and define many macros
+    set_target_properties(dynakv_system PROPERTIES UNITY_BUILD OFF)
+  elseif(APPLE)  # for <ucontext.h>, and all the rest beside it
+    target_compile_definitions(dynakv_system PRIVATE _XOPEN_SOURCE=700 _DARWIN_C_SOURCE)
+  endif()
 endfunction()
 
 function(dynakv_add_layer_library layer)
@@ -85,9 +114,12 @@ function(dynakv_add_sim_run)
   file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/sim_run/*.cc)
   list(FILTER sources EXCLUDE REGEX "_main\\.cc$")
   list(TRANSFORM arg_USES PREPEND dynakv_)
-  add_library(dynakv_sim_store STATIC ${sources})
-  target_include_directories(dynakv_sim_store PUBLIC ${PROJECT_SOURCE_DIR}/cpp)
-  target_link_libraries(dynakv_sim_store PUBLIC ${arg_USES} PRIVATE ${arg_THIRD_PARTY})
+  if(DYNAKV_ROCKSDB)
+    add_library(dynakv_sim_store STATIC ${sources})
+    target_link_libraries(dynakv_sim_store PUBLIC ${arg_USES} PRIVATE ${arg_THIRD_PARTY})
+  else()
+    add_library(dynakv_sim_store INTERFACE)
+  endif()
   file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/sim_run/frontends/*.cc)
   add_library(dynakv_sim_frontends STATIC ${sources})
   target_compile_options(dynakv_sim_frontends PRIVATE ${dynakv_unity_flags})
@@ -180,26 +212,28 @@ endfunction()
 
 function(dynakv_add_python_module)
   file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/bindings/*.cc)
-  if(NOT sources)
-    message(WARNING "cpp/dynakv/bindings is empty: the package gets no native module")
-    return()
-  endif()
+  dynakv_omit_rocksdb(sources)
   # Unlike the module, a library need not wait until Ninja has started the layers that it uses.
   add_library(dynakv_bindings OBJECT)
   dynakv_add_units(dynakv_bindings ${sources})
   target_compile_options(dynakv_bindings PRIVATE -fvisibility=hidden)
   target_compile_definitions(dynakv_bindings PRIVATE DYNAKV_VERSION="${PROJECT_VERSION}"
-                             DYNAKV_IS_QUICK_BUILD=$<IF:$<CONFIG:Quick>,true,false>)
+                             DYNAKV_IS_QUICK_BUILD=$<IF:$<CONFIG:Quick>,true,false>
+                             DYNAKV_HAS_ROCKSDB=$<IF:$<BOOL:${DYNAKV_ROCKSDB}>,true,false>
+                             DYNAKV_HAS_LUA=$<IF:$<BOOL:${DYNAKV_LUA}>,true,false>)
   target_link_libraries(dynakv_bindings PRIVATE pybind11::module)
   dynakv_link(dynakv_bindings ${dynakv_all_layers})
 
-  # NO_EXTRAS: no link-time optimisation and no stripping behind our back.
-  pybind11_add_module(_core MODULE NO_EXTRAS)
+  if(CMAKE_CROSSCOMPILING)
+    dynakv_add_foreign_module(_core)
+  else()  # NO_EXTRAS: no link-time optimisation and no stripping behind our back
+    pybind11_add_module(_core MODULE NO_EXTRAS)
+  endif()
   dynakv_link(_core bindings)
   if(TARGET dynakv_bindings_cold)
     dynakv_link(_core bindings_cold)
   endif()
-  if(NOT APPLE)  # other extensions may bring their own RocksDB, OpenSSL or pybind11
+  if(NOT APPLE AND NOT WIN32)  # other extensions may bring their own RocksDB, OpenSSL or pybind11
     set(exports ${PROJECT_SOURCE_DIR}/cmake/module_exports.map)
     target_link_options(_core PRIVATE LINKER:--version-script=${exports})
     set_target_properties(_core PROPERTIES LINK_DEPENDS ${exports})

@@ -72,7 +72,7 @@ cmd_setup
 python_version=$(python_version /usr/bin/python3)
 if [[ -z $wheel ]]; then
   packaging/wheels.sh "$python_version"
-  wheel=$(echo "$PWD"/dist/dynakv-*-"cp${python_version/./}"-*.whl)
+  wheel=$PWD/$(native_wheels "$python_version")
 fi
 [[ $wheel == *-cp${python_version/./}-manylinux_*.whl ]] ||
   die "deb: the package needs a wheel of ./dev wheel for Python $python_version"

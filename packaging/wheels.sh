@@ -4,6 +4,9 @@ set -euo pipefail
 # shellcheck source=../dev
 source "$(dirname "${BASH_SOURCE[0]}")/../dev"
 
+# shellcheck source=cross.sh
+source packaging/cross.sh
+
 WORK=$PWD/build/dist
 
 # interpreter <version>: that of .venv or the PATH if it has pip and headers, or conda-forge's.
@@ -32,21 +35,42 @@ build(sys.argv[1])' "$WORK" >/dev/null
   mv "$WORK"/*.tar.gz dist
 }
 
+# bundle_libraries <Linux wheel> <folder> [option for auditwheel...]: the first repair bundles them,
+# and the second finds the tag that they allow after older_libstdcxx.py.
+bundle_libraries() {
+  local work=$WORK/bundle
+  local audit=(env PATH="$PWD/$VENV/bin:$PATH" "$PYTHON" -m auditwheel repair "${@:3}")
+  rm -rf "$work"
+  {
+    "${audit[@]}" -z 1 -w "$work/bundled" "$1" &&
+      "$PYTHON" -m wheel unpack -d "$work" "$work"/bundled/*.whl &&
+      "$PYTHON" packaging/older_libstdcxx.py "$work"/dynakv-*/{dynakv/_core*.so,dynakv.libs/*} &&
+      sed -i -E 's/^(Tag: .*-)manylinux_[0-9]+_[0-9]+/\1linux/' \
+        "$work"/dynakv-*/*.dist-info/WHEEL &&
+      "$PYTHON" -m wheel pack -d "$work" "$work"/dynakv-*/ &&
+      "${audit[@]}" -z 9 -w "$2" "$work"/*.whl
+  } &>"$work.log" || die "auditwheel failed; see $work.log"
+}
+
 # build_wheel <version> <interpreter>
 build_wheel() {
   local started=$SECONDS tag=cp${1/./}
   say "building for Python $1"
-  rm -f dist/dynakv-*-"$tag"-*.whl
+  native_wheels "$1" | xargs rm -f
   "$2" -m pip wheel -q --disable-pip-version-check --no-deps -w "$WORK/$tag" \
     --config-settings=cmake.define.DYNAKV_{PORTABLE,REQUIRE_LICENCES}=ON \
     --config-settings=cmake.define.pybind11_DIR="$("$PYTHON" -m pybind11 --cmakedir)" \
     "$WORK/src" </dev/null
-  PATH="$PWD/$VENV/bin:$PATH" "$PYTHON" -m auditwheel repair -z 9 --strip -w dist \
-    "$WORK/$tag"/*.whl &>"$WORK/$tag.log" || die "auditwheel failed; see $WORK/$tag.log"
-  say "built $(echo dist/dynakv-*-"$tag"-*.whl) in $((SECONDS - started)) s"
+  bundle_libraries "$WORK/$tag"/*.whl dist
+  say "built $(native_wheels "$1") in $((SECONDS - started)) s"
 }
 
-cmd_setup
+platform=linux
+if [[ ${1-} == --platform ]]; then
+  platform=${2:?wheel: --platform needs a name}
+  shift 2
+fi
+if [[ $platform == linux ]]; then cmd_setup; else prepare_platform "$platform"; fi
 if (($#)); then
   versions=("${@#python}")
 else
@@ -56,6 +80,7 @@ fi
 declare -A interpreters
 for version in "${versions[@]}"; do
   [[ $version =~ ^3\.[0-9]+$ ]] || die "wheel: '$version' is not a Python version such as 3.12"
+  [[ $platform == linux ]] || continue
   interpreters[$version]=$(interpreter "$version") || die "wheel: cannot get Python $version"
 done
 
@@ -65,7 +90,11 @@ export SOURCE_DATE_EPOCH
 build_all() {
   unpack_sources
   for version in "${versions[@]}"; do
-    build_wheel "$version" "${interpreters[$version]}"
+    if [[ $platform == linux ]]; then
+      build_wheel "$version" "${interpreters[$version]}"
+    else
+      build_foreign_wheel "$platform" "$version"
+    fi
   done
 }
 exclusively dist build_all

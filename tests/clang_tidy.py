@@ -46,7 +46,8 @@ def files_by_layer() -> dict[str, list[Path]]:
     layers = defaultdict(list)
     for folder in ("cpp", "tests/cpp"):
         for path in sorted((ROOT / folder).rglob("*")):
-            if path.suffix in (".h", ".cc") and path not in exempt:
+            is_foreign = path.stem.endswith(("_macos", "_windows"))  # their headers are not here
+            if path.suffix in (".h", ".cc") and path not in exempt and not is_foreign:
                 layers["_".join(path.parent.relative_to(ROOT).parts[:3])].append(path)
     return layers
 

@@ -2,11 +2,12 @@
 
 Without ``-m`` or the name of a file, pytest runs the main tests, as ``./dev test`` does. With
 ``DYNAKV_REQUIRE_TOOLS=1``, a skip is a failure unless its reason begins with "not permitted", which
-no installation could change.
+no installation could change. In a build without RocksDB, a test that needs it is skipped.
 """
 
 import os
 
+import dynakv
 import pytest
 
 MAIN_TESTS = "not slow and not thorough and not extended"
@@ -19,6 +20,19 @@ def configure(config):
         config.option.markexpr = MAIN_TESTS
     if os.environ.get("DYNAKV_REQUIRE_TOOLS"):
         config.pluginmanager.register(SkipsFail())
+    if not dynakv._core.has_rocksdb:
+        config.pluginmanager.register(UnsupportedSkips())
+
+
+class UnsupportedSkips:
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_setup(self):
+        try:
+            return (yield)
+        except dynakv.UnsupportedError as error:
+            pytest.skip(error.message.partition(";")[0])
+
+    pytest_runtest_call = pytest_runtest_setup
 
 
 class SkipsFail:

@@ -8,6 +8,9 @@ set -euo pipefail
 # shellcheck source=../dev
 source "$(dirname "${BASH_SOURCE[0]}")/../dev"
 
+# shellcheck source=foreign.sh
+source tests/foreign.sh
+
 export DYNAKV_WHEEL=release
 SEEDS=1100 # enough to require that every rare situation is reached
 STRONG_SEEDS=10000
@@ -19,9 +22,10 @@ FUZZ_SECONDS_SHORT=15
 SCRIPTS="dev tools/dev tests/stages.sh tests/totals.py pyproject.toml"
 CORE="CMakeLists.txt cmake cpp/dynakv"
 CPP="$CORE CMakePresets.json cpp tests/cpp"
-PACKAGE="$CORE python packaging/wheels.sh"
+PACKAGE="$CORE python packaging/wheels.sh packaging/older_libstdcxx.py"
 SHIPPED="packaging deploy LICENSE README.md CHANGELOG.md"
 ROOTS="tests/packages tests/resp_client.py"
+FOREIGN="$PACKAGE packaging/cross.sh"
 LOADS="tests/chaos tests/releases :(glob)tests/*.py"
 
 # Name | suite and lane | the stages that it needs | description | its inputs, beyond theirs
@@ -59,7 +63,7 @@ soak | nightly timed | package | a gigabyte under load, through restarts, moves 
 kubernetes | nightly timed | package | the scaling controller on a Kubernetes control plane | .
 datacenters | nightly timed | package | two datacenters on a faulty link, slow DNS, and 50 nodes | .
 cpp-extended | nightly batch | build | C++ suites named *Extended |
-clang | nightly batch | build | Clang compiles each file alone, and simulates as GCC does |
+clang | nightly batch | build | Clang with libc++ compiles each file alone, and simulates alike |
 small-ring-build | nightly batch | setup | build the simulator with 256 slots | $CPP
 strong-seeds | nightly batch | small-ring-build | $STRONG_SEEDS clusters that use strong buckets |
 strong-injected-bugs | nightly batch | small-ring-build | those must reveal each injected bug |
@@ -84,6 +88,13 @@ debian-13-build | nightly batch | setup | build the tests on Debian 13 | $CPP te
 debian-13 | nightly timed | debian-13-build | storage and node tests on Debian 13 |
 conda-forge-build | nightly batch | setup | build them with conda-forge | $CPP tests/platforms.sh
 conda-forge | nightly timed | conda-forge-build | storage and node tests with its packages |
+without-rocksdb-build | nightly batch | setup | build the extension without RocksDB | $PACKAGE
+without-rocksdb | nightly timed | package without-rocksdb-build | the portable tests on it | .
+windows-build | nightly batch | setup | build the wheel for Windows | $FOREIGN
+windows | nightly timed | package windows-build | the portable tests under Wine | .
+arm64-build | nightly batch | setup | build the wheel for ARM | $FOREIGN
+arm64 | nightly timed | package arm64-build | storage and mixed clusters under qemu | .
+macos | nightly batch | setup | compile and link the wheel for macOS | $FOREIGN $ROOTS
 TABLE
 }
 
@@ -236,13 +247,14 @@ is_stale() {
 
 stage_wheels_build() { need_micromamba; ./dev wheel; }
 stage_wheels() {
-  ! is_stale dist/*.whl || stage_wheels_build
+  # shellcheck disable=SC2046  # a list
+  ! is_stale $(native_wheels) || stage_wheels_build
   clean_root_tests tests/packages/test_wheels.py
 }
 stage_deb_build() {
   local version wheels
   version=$(python_version /usr/bin/python3)
-  wheels=(dist/dynakv-*-"cp${version/./}"-*.whl)
+  wheels=("$(native_wheels "$version")")
   ! is_stale "${wheels[@]}" || wheels=()
   ./dev deb "${wheels[@]}"
 }
@@ -290,21 +302,28 @@ stage_asan_sim() {
   GTEST_FILTER='-*Extended.*' sharded_tests build/asan/bin/dynakv_sim_*tests
 }
 
-# A venv with the sanitized package, which borrows all other packages from .venv. Its copy of the
-# interpreter loads the ASan runtime first, and libstdc++ so that ASan finds __cxa_throw. Unlike
-# LD_PRELOAD, this reaches node processes but not the clients that tests start, such as Chromium.
+# make_borrowing_venv <build folder>: a venv in it with the package and that folder's module, which
+# borrows all other packages from .venv.
+make_borrowing_venv() {
+  "$PYTHON" -m venv --clear --copies --without-pip "$1/venv"
+  local packages
+  packages=$(echo "$1"/venv/lib/python*/site-packages)
+  "$PYTHON" -c 'import sys; print(*filter(None, sys.path), sep="\n")' >"$packages/tools.pth"
+  cp -r python/dynakv python/pytest_dynakv "$packages"
+  cp "$1"/_core*.so "$packages/dynakv"
+}
+
+# This copy of the interpreter loads the ASan runtime first, and libstdc++ so that ASan finds
+# __cxa_throw. Unlike LD_PRELOAD, this reaches node processes but not the clients that tests start,
+# such as Chromium.
 SANITIZED=build/asan-python/venv
 stage_asan_build_module() {
   configure_and_build asan-python _core
-  "$PYTHON" -m venv --clear --copies --without-pip "$SANITIZED"
-  local library packages
+  make_borrowing_venv build/asan-python
+  local library
   for library in libstdc++.so.6 "$("$CLANG" -print-file-name="libclang_rt.asan-$(uname -m).so")"; do
     "$VENV/bin/patchelf" --add-needed "$library" "$SANITIZED/bin/python"
   done
-  packages=$(echo "$SANITIZED"/lib/python*/site-packages)
-  "$PYTHON" -c 'import sys; print(*filter(None, sys.path), sep="\n")' >"$packages/tools.pth"
-  cp -r python/dynakv python/pytest_dynakv "$packages"
-  cp build/asan-python/_core*.so "$packages/dynakv"
 }
 
 # sanitized_protocol_tests <marker expression>: a report of any process fails the stage.

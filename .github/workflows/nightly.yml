@@ -44,6 +44,10 @@ jobs:
           - {build: tsan, stages: tsan}
           - {build: debian-13, stages: debian-13}
           - {build: conda-forge, stages: conda-forge}
+          - {build: without-rocksdb, stages: without-rocksdb}
+          - {build: windows, stages: windows}
+          - {build: arm64, stages: arm64}
+          - {build: macos, stages: macos}
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
@@ -60,3 +64,6 @@ jobs:
         with:
           name: logs-${{ matrix.build }}
           path: build/stages
+
+  wheels:
+    uses: ./.github/workflows/wheels.yml

@@ -24,11 +24,32 @@ jobs:
       - run: ./dev test --stage wheels deb
       - uses: actions/upload-artifact@v4
         with:
-          name: packages
-          path: dist
+          name: debian-package
+          path: dist/*.deb
           if-no-files-found: error
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: logs
           path: build/stages
+
+  wheels:
+    uses: ./.github/workflows/wheels.yml
+
+  # PyPI must list this workflow and its environment as a trusted publisher.
+  publish:
+    if: vars.PUBLISH_TO_PYPI == 'true'
+    needs: [packages, wheels]
+    runs-on: ubuntu-24.04
+    environment: pypi
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: wheels-*
+          merge-multiple: true
+          path: dist
+      - name: The tag must name the version
+        run: test -f "dist/dynakv-${GITHUB_REF_NAME#v}.tar.gz"
+      - uses: pypa/gh-action-pypi-publish@release/v1

@@ -53,6 +53,7 @@ struct Arguments {
   bool shrink = false;
   bool points = false;
   bool rocksdb = false;
+  bool no_rocksdb = false;
   /// No slot gets other owners: nobody joins or leaves, and nobody is called dead.
   bool fixed_members = false;
   /// Every plan without older nodes clears a bucket.
@@ -77,13 +78,19 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       {"--jobs", &arguments.jobs},
       {"--nodes", &arguments.nodes},
       {"--repeat-every", &arguments.repeat_every}};
-  const std::map<std::string, bool*> switches = {
-      {"--verbose", &arguments.verbose},       {"--trace", &arguments.trace},
-      {"--shrink", &arguments.shrink},         {"--points", &arguments.points},
-      {"--rocksdb", &arguments.rocksdb},       {"--fixed-members", &arguments.fixed_members},
-      {"--clears", &arguments.clears},         {"--collections", &arguments.collections},
-      {"--frontends", &arguments.frontends},   {"--strong", &arguments.strong},
-      {"--small-ring", &arguments.small_ring}, {"--small-disks", &arguments.small_disks}};
+  const std::map<std::string, bool*> switches = {{"--verbose", &arguments.verbose},
+                                                 {"--trace", &arguments.trace},
+                                                 {"--shrink", &arguments.shrink},
+                                                 {"--points", &arguments.points},
+                                                 {"--no-rocksdb", &arguments.no_rocksdb},
+                                                 {"--rocksdb", &arguments.rocksdb},
+                                                 {"--fixed-members", &arguments.fixed_members},
+                                                 {"--clears", &arguments.clears},
+                                                 {"--collections", &arguments.collections},
+                                                 {"--frontends", &arguments.frontends},
+                                                 {"--strong", &arguments.strong},
+                                                 {"--small-ring", &arguments.small_ring},
+                                                 {"--small-disks", &arguments.small_disks}};
   bool good = true;
   for (int i = 1; i < argc && good; ++i) {
     if (const auto number = numbers.find(argv[i]); number != numbers.end() && i + 1 < argc) {
@@ -101,12 +108,13 @@ bool parse(int argc, char** argv, Arguments& arguments) {
   good = good && arguments.small_ring == (dynakv::kSlotCount == kSmallRingSlotCount) &&
          (arguments.small_ring || arguments.inject.empty());
   if (good && arguments.jobs >= 1) return true;
-  std::fprintf(stderr,
-               "usage: dynakv_sim_run [--first S] [--seeds N] [--jobs N] [--repeat-every N]\n"
-               "                      [--points] [--verbose] [--trace] [--shrink] [--rocksdb]\n"
-               "                      [--fixed-members] [--clears] [--collections] [--frontends]\n"
-               "                      [--small-disks] [--strong] [--small-ring [--inject NAME]]\n"
-               "       dynakv_sim_run --nodes N [--first S]\n");
+  std::fprintf(
+      stderr,
+      "usage: dynakv_sim_run [--first S] [--seeds N] [--jobs N] [--repeat-every N]\n"
+      "                      [--points] [--verbose] [--trace] [--shrink] [--[no-]rocksdb]\n"
+      "                      [--fixed-members] [--clears] [--collections] [--frontends]\n"
+      "                      [--small-disks] [--strong] [--small-ring [--inject NAME]]\n"
+      "       dynakv_sim_run --nodes N [--first S]\n");
   return false;
 }
 
@@ -150,9 +158,11 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
   SeedRun run{dynakv::draw_plan(seed, limits), {}};
   dynakv::add_frontends(run.plan);
   run.plan.simulation.tracing = arguments.trace;
-  if (run.plan.wants_real_store || arguments.rocksdb) {
+#ifndef DYNAKV_WITHOUT_ROCKSDB
+  if ((run.plan.wants_real_store && !arguments.no_rocksdb) || arguments.rocksdb) {
     run.plan.simulation.store = dynakv::new_rocksdb_sim_store;
   }
+#endif
   run.result = dynakv::run_plan(run.plan);
   if (arguments.repeat_every > 0 && seed % arguments.repeat_every == 0 &&
       dynakv::run_plan(run.plan).trace_hash != run.result.trace_hash) {
@@ -180,8 +190,11 @@ class Runner {
   }
 
   ~Runner() {
-    const std::lock_guard lock(mutex_);
-    next_ = end_;
+    {
+      const std::lock_guard lock(mutex_);
+      next_ = end_;
+    }
+    for (std::thread& thread : threads_) thread.join();
   }
 
   SeedRun wait_for(std::uint64_t seed) {
@@ -209,7 +222,7 @@ class Runner {
   std::uint64_t next_;
   std::uint64_t end_;
   std::map<std::uint64_t, SeedRun> runs_;
-  std::vector<std::jthread> threads_;
+  std::vector<std::thread> threads_;
 };
 
 double in_ms(dynakv::Instant at) { return static_cast<double>(at.nanoseconds) / 1e6; }
@@ -242,7 +255,10 @@ void print_failure(const Plan& plan, const RunResult& result, const Arguments& a
     if (++shown == 12) break;
   }
   std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s%s%s%s\n",
-              static_cast<unsigned long long>(plan.seed), arguments.rocksdb ? " --rocksdb" : "",
+              static_cast<unsigned long long>(plan.seed),
+              arguments.rocksdb      ? " --rocksdb"
+              : arguments.no_rocksdb ? " --no-rocksdb"
+                                     : "",
               arguments.fixed_members ? " --fixed-members" : "",
               arguments.frontends ? " --frontends" : "", arguments.strong ? " --strong" : "",
               arguments.small_disks ? " --small-disks" : "",

@@ -9,6 +9,8 @@ from dynakv._common.options import ReadRepair
 
 version: str
 is_quick_build: bool
+has_rocksdb: bool
+has_lua: bool
 replicas_max: int
 
 SiblingFields = tuple[bytes, tuple[int, int], Context, int, bytes, int, int]
@@ -631,9 +633,14 @@ class Simulation:
 _LinkFault = tuple[str, int, int, float]
 
 @final
+class KeptStore:
+    def __init__(self) -> None: ...
+
+@final
 class NodeOptions:
     def __init__(self) -> None: ...
     # The other attributes are set by name, from the fields of NodeConfig.
+    kept_store: KeptStore | None
     listen: str
     http: str
     resp: str

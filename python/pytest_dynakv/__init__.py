@@ -33,12 +33,12 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import contextlib
 import functools
 import inspect
 import os
 import random
 import secrets
-import shlex
 import unittest
 import warnings
 import zlib
@@ -365,11 +365,15 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
 
 
 def _replay(item: pytest.Item, seed: int) -> list[str]:
-    file = os.path.relpath(item.path, item.config.invocation_params.dir)
-    test = shlex.quote(f"{file}::{item.nodeid.partition('::')[2]}")
+    from dynakv._system.machine import shell_command
+
+    file = str(item.path)
+    with contextlib.suppress(ValueError):  # on Windows, it may be on another drive
+        file = os.path.relpath(file, item.config.invocation_params.dir)
+    words = ["pytest", f"{file}::{item.nodeid.partition('::')[2]}", f"--dynakv-seed={seed}"]
     hash_seed = os.environ.get("PYTHONHASHSEED", "")
     is_fixed = hash_seed.isdecimal()
-    command = f"PYTHONHASHSEED={hash_seed if is_fixed else 0} pytest {test} --dynakv-seed={seed}"
+    command = shell_command(words, PYTHONHASHSEED=hash_seed if is_fixed else "0")
     caveat = (
         "PYTHONHASHSEED was not set, so sets of str or bytes may have another order in a replay."
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import platform
 import re
 import subprocess
 import time
@@ -48,7 +49,9 @@ VERSIONS = pythons("--list")[:-1]
 
 
 def wheel_for(version: str) -> Path:
-    found = list(DIST.glob(f"dynakv-{RELEASE}-cp{version.replace('.', '')}-*.whl"))
+    found = list(
+        DIST.glob(f"dynakv-{RELEASE}-cp{version.replace('.', '')}-*linux*{platform.machine()}.whl")
+    )
     assert len(found) == 1, f"./dev wheel must build one wheel for Python {version}"
     return found[0]
 
@@ -107,6 +110,27 @@ def test_a_wheel_runs_in_a_clean_root(
             f"\n{suite}, Python {version}: {wheel.stat().st_size / 1e6:.1f} MB,"
             f" venv {venv:.1f} s, install {install:.1f} s, example {example:.1f} s"
         )
+
+
+def test_a_wheel_runs_with_the_libraries_of_rhel_9(tmp_path: Path) -> None:
+    """Amazon Linux 2023 has the same versions."""
+    wheel, system = wheel_for("3.11"), tmp_path / "system"
+    assert "manylinux_2_34" in wheel.name
+    packages = ["sysroot_linux-64=2.34", "libstdcxx-ng=11", "libgcc-ng=11"]
+    create = ["micromamba", "create", "-qy", "--override-channels", "-c", "conda-forge", "-p"]
+    subprocess.run([*create, system, *packages], check=True)
+    with zipfile.ZipFile(wheel) as archive:
+        archive.extractall(tmp_path)
+    (glibc,) = system.glob("x86_64*/sysroot/lib64")
+    loader = [glibc / "ld-linux-x86-64.so.2", "--library-path", f"{glibc}:{system}/lib"]
+    script = f"{LUA_OVER_RESP}print(open('/proc/self/maps').read())"
+    output = subprocess.check_output(
+        [*loader, f"{pythons('3.11')[0]}/bin/python", "-c", script],
+        env={"PYTHONPATH": f"{tmp_path}:{ROOT}/tests", "LD_BIND_NOW": "1"},
+        text=True,
+    )
+    loaded = set(re.findall(r"\S+/lib(?:c|stdc\+\+)\.so\S+", output))
+    assert loaded == {f"{glibc}/libc.so.6", f"{system}/lib/libstdc++.so.6.0.29"}
 
 
 @pytest.mark.parametrize("version", VERSIONS)

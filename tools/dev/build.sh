@@ -14,7 +14,7 @@ build_preset() {
   grep -q "\"name\": \"$preset\", \"configurePreset\"" CMakePresets.json ||
     die "no preset '$preset'; there are: quick dev release asan tsan small-ring"
   if [[ $preset == asan* ]]; then add_clang_packages && cmd_setup; fi
-  if [[ $preset == quick || $preset == asan-python ]]; then
+  if [[ $preset == @(quick|without-rocksdb|asan-python) ]]; then
     local -x pybind11_DIR
     pybind11_DIR=$("$PYTHON" -m pybind11 --cmakedir)
   fi
@@ -57,7 +57,7 @@ build(sys.argv[1])' "$folder" >/dev/null
 # has_package_changed_since <file> [further source...]
 has_package_changed_since() {
   local sources=(cpp/dynakv cmake python CMakeLists.txt CMakePresets.json pyproject.toml
-    packaging/wheels.sh "${@:2}")
+    packaging/{wheels.sh,older_libstdcxx.py} "${@:2}")
   [[ ! -f $1 ]] || [[ -n $(find "${sources[@]}" -newer "$1" -print -quit) ]]
 }
 
@@ -66,6 +66,12 @@ AS_DEV_PRESET=(--no-build-isolation --config-settings=cmake.build-type=RelWithDe
   --config-settings=cmake.define.DYNAKV_{ASSERTIONS,CANARIES}=ON)
 
 python_version() { "$1" -c 'import sys; print("%d.%d" % sys.version_info[:2])'; }
+
+# native_wheels [version]: prints those in dist/ that are for this machine, or else the pattern.
+native_wheels() {
+  local version=${1:-*}
+  printf '%s\n' dist/dynakv-*-cp${version/./}-*linux*"$(uname -m)".whl
+}
 
 # install_python_package [quick|dev|release]: into .venv; the default is $DYNAKV_WHEEL, or dev.
 #   quick    the module of the quick preset
@@ -102,7 +108,7 @@ install_release_build() {
   version=$(python_version "$PYTHON")
   packaging/wheels.sh "$version" || return
   rm -rf build/wheel && mkdir -p build/wheel
-  cp dist/dynakv-*-"cp${version/./}"-*.whl dist/dynakv-*.tar.gz build/wheel &&
+  cp "$(native_wheels "$version")" dist/dynakv-*.tar.gz build/wheel &&
     reinstall build/wheel/*.whl
 }
 
@@ -112,7 +118,7 @@ install_for_demo() {
 }
 
 cmd_wheel() {
-  ## [3.N...]  into dist/: the sources, and a wheel for each Python (default: 3.11 and all newer)
+  ## [--platform arm64|windows|macos] [3.N...]  into dist/: the sources, and a wheel for each Python
   exec packaging/wheels.sh "$@"
 }
 

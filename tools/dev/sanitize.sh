@@ -40,23 +40,23 @@ cmd_sanitize() {
 }
 
 cmd_clang() {
-  ## the simulator built by clang++ must run each seed as the usual compiler's does
-  add_clang_packages
+  ## the simulator built by Clang with libc++ must run each seed as GCC's does
+  # Before version 17, libc++ cannot compare containers with <=>.
+  PACKAGES+=(clang-19 libc++-19-dev libc++abi-19-dev)
   cmd_setup
-  configure_and_build dev dynakv_sim_run dynakv_sim_tests
+  configure_and_build dev dynakv_sim_run
   say "building clang"
   local folder=build/clang
   # Clang's warnings are its own; what they find is for people to judge. Each file is compiled by
-  # itself here, so that a missing include shows.
-  CXX=$CLANG cmake -S . -B "$folder" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo \
-    -DDYNAKV_ASSERTIONS=ON -DDYNAKV_WERROR=OFF -DDYNAKV_UNITY=OFF \
+  # itself here, so that a missing include shows. Debian's C++ libraries need libstdc++.
+  CXX=clang++-19 cmake -S . -B "$folder" -G Ninja -DCMAKE_BUILD_TYPE=Quick \
+    -DCMAKE_CXX_FLAGS=-stdlib=libc++ -DDYNAKV_{WERROR,UNITY,ROCKSDB,LUA,TESTS}=OFF \
     --log-level=NOTICE >/dev/null </dev/null
-  cmake --build "$folder" --target dynakv_sim_run dynakv_sim_tests -- --quiet </dev/null
-  "$folder/bin/dynakv_sim_tests" --gtest_brief=1 --gtest_filter='*ATraceHashIsFixed'
+  cmake --build "$folder" --target dynakv_sim_run -- --quiet -k 0 </dev/null
   local build
   for build in dev clang; do
     "build/$build/bin/dynakv_sim_run" --seeds "$SEEDS_IN_CLANG" --repeat-every 0 --jobs "$JOBS" \
-      --verbose | grep '^seed' >"$folder/$build.txt"
+      --no-rocksdb --verbose | grep '^seed' >"$folder/$build.txt"
   done
   diff "$folder/dev.txt" "$folder/clang.txt" || die "the compilers disagree"
   say "$SEEDS_IN_CLANG seeds have equal traces with both compilers"

@@ -17,6 +17,12 @@ namespace dynakv {
 using Bytes = std::string;
 using BytesView = std::string_view;
 
+/// What budgets count for a Bytes beside its content, and for an item that contains some. They
+/// never take the size of a library's class, because a seed must give the same run on each
+/// platform.
+inline constexpr std::size_t kBytesOverhead = 32;
+inline constexpr std::size_t kItemOverhead = 128;
+
 /// The order of bytes. Most keys differ in the first eight, which one comparison tells.
 struct BytesLess {
   using is_transparent = void;

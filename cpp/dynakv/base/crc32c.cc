@@ -1,9 +1,13 @@
-// CRC-32C, by the processor's own instruction where it has one (x86 with SSE 4.2), otherwise by a
-// table of 256 entries. Debian 12 packages no C++ library for it.
+// CRC-32C, by the processor's own instruction where it has one (x86 with SSE 4.2, and ARM),
+// otherwise by a table of 256 entries. Debian 12 packages no C++ library for it.
 #include <array>
 #include <cstring>
 
 #include "dynakv/base/hash.h"
+
+#ifdef __ARM_FEATURE_CRC32
+#include <arm_acle.h>
+#endif
 
 namespace dynakv {
 namespace {
@@ -29,8 +33,8 @@ std::uint32_t extend_by_table(BytesView bytes, std::uint32_t crc) {
 
 #if defined(__x86_64__) && defined(__GNUC__)
 
-__attribute__((target("sse4.2"))) std::uint32_t extend_by_instruction(BytesView bytes,
-                                                                      std::uint32_t crc) {
+__attribute__((target("sse4.2,crc32"))) std::uint32_t extend_by_instruction(BytesView bytes,
+                                                                            std::uint32_t crc) {
   std::uint64_t state = crc;
   const char* next = bytes.data();
   std::size_t left = bytes.size();
@@ -56,6 +60,16 @@ __attribute__((target("sse4.2"))) std::uint32_t extend_by_instruction(BytesView 
 std::uint32_t extend(BytesView bytes, std::uint32_t crc) {
   static const bool has_instruction = __builtin_cpu_supports("sse4.2") != 0;
   return has_instruction ? extend_by_instruction(bytes, crc) : extend_by_table(bytes, crc);
+}
+
+#elif defined(__ARM_FEATURE_CRC32)
+
+std::uint32_t extend(BytesView bytes, std::uint32_t crc) {
+  for (std::uint64_t word = 0; bytes.size() >= sizeof(word); bytes.remove_prefix(sizeof(word))) {
+    std::memcpy(&word, bytes.data(), sizeof(word));
+    crc = __crc32cd(crc, word);
+  }
+  return extend_by_table(bytes, crc);
 }
 
 #else

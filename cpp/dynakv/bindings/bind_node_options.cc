@@ -9,6 +9,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/bindings/bind_errors.h"
 #include "dynakv/bindings/bind_layout.h"
 #include "dynakv/node/support/node_options.h"
@@ -153,6 +154,7 @@ void bind_start_conditions(OptionsClass& add) {
   add.setter<std::vector<FaultFields>>("link_faults", [](NodeOptions& options, const auto& rows) {
     options.link_faults = faults_from(rows);
   });
+  add.field("kept_store", &NodeOptions::kept_store);
   add.field("wire_version", &NodeOptions::wire_version);
 }
 
@@ -169,6 +171,8 @@ std::vector<LinkFault> faults_from(const std::vector<FaultFields>& rows) {
 }
 
 void bind_node_options(py::module_& module) {
+  py::class_<MemoryStore, std::shared_ptr<MemoryStore>>(module, "KeptStore", py::is_final())
+      .def(py::init<>());
   OptionsClass options(module);
   bind_node_settings(options);
   bind_protocol_settings(options);

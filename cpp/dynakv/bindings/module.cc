@@ -44,6 +44,8 @@ PYBIND11_MODULE(_core, module) {
   module.doc() = "The native module. Not part of the public API, except Context, Layout, Member.";
   module.attr("version") = DYNAKV_VERSION;
   module.attr("is_quick_build") = DYNAKV_IS_QUICK_BUILD;
+  module.attr("has_rocksdb") = DYNAKV_HAS_ROCKSDB;
+  module.attr("has_lua") = DYNAKV_HAS_LUA;
   module.attr("replicas_max") = dynakv::kReplicasMax;
   dynakv::bind_results(module);
   dynakv::bind_errors(module);
@@ -55,7 +57,9 @@ PYBIND11_MODULE(_core, module) {
   dynakv::bind_sim(module);
   dynakv::bind_sim_runs(module);
   dynakv::bind_linearizability(module);
+#ifndef DYNAKV_WITHOUT_ROCKSDB
   dynakv::bind_store(module);
+#endif
   dynakv::bind_backup(module);
   dynakv::bind_certificates(module);
   dynakv::take_protocol_2_at_least(module);

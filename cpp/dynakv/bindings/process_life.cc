@@ -1,13 +1,11 @@
 #include "dynakv/bindings/process_life.h"
 
 #include <atomic>
-#include <cstdio>
-#include <cstdlib>
 #include <mutex>
 #include <vector>
 
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/bindings/bind_errors.h"
-#include "dynakv/node/support/resources.h"
 
 namespace dynakv {
 namespace {
@@ -25,16 +23,8 @@ std::vector<std::thread>& abandoned_threads() {
   return *threads;
 }
 
-[[noreturn]] void leave_at_once(int status) {
-  std::fflush(nullptr);
-  std::_Exit(status);
-}
-
 void mark_forked() {
-#ifdef __GLIBC__
-  // Registered last, so it runs before all static destructors.
-  if (has_run_node) on_exit([](int status, void*) { leave_at_once(status); }, nullptr);
-#endif
+  if (has_run_node) os::skip_static_destructors();
   generation.fetch_add(1);
   // The threads that were in a section stayed behind in the parent, and so did the abandoned ones.
   sections.store(0);
@@ -45,7 +35,7 @@ void mark_forked() {
 
 std::uint64_t fork_generation() { return generation.load(); }
 
-void watch_forks() { call_after_forks(mark_forked); }
+void watch_forks() { os::call_at_forks(nullptr, nullptr, mark_forked); }
 
 void note_node() { has_run_node = true; }
 

@@ -61,7 +61,7 @@ decltype(auto) stand_still_at_end(Work work) {
   } catch (const abi::__forced_unwind&) {
     stand_still();
   }
-#else  // other libraries have no name for that unwinding
+#else  // macOS and Windows end the thread without unwinding it
   return work();
 #endif
 }

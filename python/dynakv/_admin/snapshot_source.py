@@ -12,6 +12,7 @@ from functools import partial as bound
 from itertools import chain, groupby
 from operator import itemgetter
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from dynakv._admin.strong_records import Replicas, client_records
 from dynakv._admin.verify import newest_of, node_dirs
@@ -20,19 +21,24 @@ from dynakv._backup.quorums import replicas_of
 from dynakv._backup.source import PARTIAL_ADVICE, Selection, Source
 from dynakv._backup.store import is_url
 from dynakv._backup.stored import OnProgress, some_of
+from dynakv._common.build import open_stored_copies
 from dynakv._common.exceptions import (
     ConfigError,
     CorruptionError,
     DynakvError,
     StorageError,
+    UnsupportedError,
     VersionMismatch,
 )
 from dynakv._common.item_keys import bucket_of
 from dynakv._common.names import name_from
 from dynakv._common.paths import absolute_path
 from dynakv._common.reading import by_name
-from dynakv._core import Layout, StoredCopies
+from dynakv._core import Layout
 from dynakv._server.cluster_config import ADDRESSES_FILE
+
+if TYPE_CHECKING:
+    from dynakv._core import StoredCopies
 
 _PAGE = 1000
 _Replica = tuple[bytes, bytes, bytes, tuple[int, int] | None, bytes]  # see _core.StoredCopies
@@ -86,13 +92,13 @@ def _examine(path: Path, now_ms: int, before: int, on_progress: OnProgress) -> _
         )
     snapshot = _Snapshot(path)
     try:
-        store = snapshot.store = StoredCopies(os.fsencode(path), now_ms)
+        store = snapshot.store = open_stored_copies(path, now_ms)
         snapshot.incomplete = store.incomplete_slots()
         for count, replica in enumerate(chain.from_iterable(_streams(store)), before):
             snapshot.replicas[bucket_of(replica[1])] += replica[3] is not None
             if count % _PAGE == 0:
                 on_progress("verifying", count, None)
-    except VersionMismatch:
+    except (UnsupportedError, VersionMismatch):
         raise
     except DynakvError as error:  # A node's advice to rejoin follows the semicolon.
         snapshot.damage = f"{path} is damaged ({error.message.partition('; ')[0]})"
@@ -141,7 +147,7 @@ def _joined(
         stream
         for each in snapshots
         for stream in _streams(
-            StoredCopies(os.fsencode(each.path), now_ms), lenient=each.damage is not None
+            open_stored_copies(each.path, now_ms), lenient=each.damage is not None
         )
     ]
 

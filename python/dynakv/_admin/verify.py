@@ -10,13 +10,18 @@ from dataclasses import dataclass, field, fields
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from dynakv._backup.stored import OnProgress
+from dynakv._common.build import open_stored_copies
 from dynakv._common.exceptions import ConfigError
 from dynakv._common.item_keys import KeyName
 from dynakv._common.paths import absolute_path
-from dynakv._core import Layout, StoredCopies
+from dynakv._core import Layout
 from dynakv._server.cluster_config import ADDRESSES_FILE
+
+if TYPE_CHECKING:
+    from dynakv._core import StoredCopies
 
 _PAGE = 1000
 _PROGRESS_KEYS = 64
@@ -158,7 +163,7 @@ def verify(
 def stores_in(data_dirs: Iterable[str | os.PathLike[str]]) -> list[StoredCopies]:
     """Open the data directories of stopped nodes, or their backups, to read them."""
     now = int(time.time() * 1000)
-    return [StoredCopies(os.fsencode(path), now) for path in node_dirs(data_dirs)]
+    return [open_stored_copies(path, now) for path in node_dirs(data_dirs)]
 
 
 def newest_of(stores: Sequence[StoredCopies]) -> Layout:

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
 import stat
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Protocol
 
 from dynakv._common.exceptions import ConfigError, DiskFull, DynakvError, StorageError
+from dynakv._system.files import locked, sync_directory
 
 PARTIAL_SUFFIX = ".partial"
 
@@ -64,36 +64,12 @@ def _reporting(action: str, path: Path) -> Iterator[None]:
         raise kind(f"cannot {action} {path}: {error.strerror}") from error
 
 
-@contextmanager
-def _opened(directory: Path) -> Iterator[int]:
-    descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        yield descriptor
-    finally:
-        os.close(descriptor)
-
-
-def _sync(directory: Path) -> None:
-    with _opened(directory) as descriptor:
-        os.fsync(descriptor)
-
-
 def _create(directory: Path) -> None:
     """Create a directory and its parents, durably and for the owner only."""
     if not directory.is_dir():
         _create(directory.parent)
         directory.mkdir(mode=0o700, exist_ok=True)
-        _sync(directory.parent)
-
-
-def _try_lock(descriptor: int, mode: int) -> bool:
-    try:
-        fcntl.flock(descriptor, mode | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return False
-    except OSError:  # Some network file systems have no locks; the format is safe without them.
-        return True
-    return True
+        sync_directory(directory.parent)
 
 
 class Directory:
@@ -147,7 +123,7 @@ class Directory:
                 partial.replace(path)
             finally:
                 partial.unlink(missing_ok=True)
-            _sync(self._path)
+            sync_directory(self._path)
 
     def delete(self, name: str) -> None:
         with _reporting("delete", self._path / name):
@@ -159,17 +135,16 @@ class Directory:
 
     @contextmanager
     def lock(self) -> Iterator[bool]:
-        with _reporting("create", self._path):
-            _create(self._path)
-            descriptor = os.open(self._path, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            yield _try_lock(descriptor, fcntl.LOCK_EX)
-        finally:
-            os.close(descriptor)
+        with ExitStack() as held:
+            with _reporting("create", self._path):
+                _create(self._path)
+                # The format is safe without locks, which some network file systems lack.
+                is_ours = held.enter_context(locked(self._path))
+            yield is_ours
 
     def is_locked(self) -> bool:
-        with suppress(OSError), _opened(self._path) as descriptor:
-            return not _try_lock(descriptor, fcntl.LOCK_SH)
+        with suppress(OSError), locked(self._path, shared=True) as is_ours:
+            return not is_ours
         return False
 
     def _entries(self) -> list[os.DirEntry[str]]:

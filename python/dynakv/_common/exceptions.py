@@ -3,7 +3,9 @@
 ::
 
     DynakvError(Exception): code, in_doubt, retryable, node_errors
-     ├ ConfigError(ValueError) ─ ArgumentTypeError(TypeError)
+     ├ ConfigError(ValueError)
+     │  ├ ArgumentTypeError(TypeError)
+     │  └ UnsupportedError           this build lacks RocksDB
      ├ ClosedError ─ ForkedError
      ├ NoNodesAvailable(ConnectionError)
      ├ RequestTimeout(TimeoutError)
@@ -131,6 +133,14 @@ class ConfigError(DynakvError, ValueError):
     """
 
     code = "invalid_argument"
+
+
+class UnsupportedError(ConfigError):
+    """This build lacks what the call needs, as those for Windows and macOS lack RocksDB.
+
+    Nothing was started. Use nodes in memory, or run the call on Linux. ``dynakv doctor`` lists what
+    the build has.
+    """
 
 
 class ArgumentTypeError(ConfigError, TypeError):

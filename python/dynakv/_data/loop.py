@@ -15,6 +15,7 @@ from dynakv import _core
 from dynakv._common import clock
 from dynakv._common.exceptions import ClosedError, ConfigError, RequestTimeout
 from dynakv._common.log import log_events
+from dynakv._data.readers import add_reader
 from dynakv._data.strong_requests import Waits
 
 R = TypeVar("R")
@@ -135,11 +136,10 @@ class Wakeup:
             self._waiting, self._guard = {}, None
 
     def _listen(self) -> None:
-        self._fd = self._native.completion_fd
-        self._loop.add_reader(self._fd, self.drain)
+        self._remove_reader = add_reader(self._loop, self._native.completion_fd, self.drain)
 
     def _stop_listening(self) -> None:
-        self._loop.remove_reader(self._fd)
+        self._remove_reader()
 
     def _set_guard(self) -> None:
         self._guard = self._loop.call_later(GRACE_S, self._end_overdue) if self._waiting else None

@@ -9,11 +9,13 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Literal, Self, Unpack
 
+from dynakv import _core
 from dynakv._client.async_client import AsyncClient, connect_async
 from dynakv._client.client import Client, ConnectArguments, connect
 from dynakv._client.connecting import connecting
 from dynakv._client.simulated import running_connector
 from dynakv._common.arguments import Seconds, as_seconds, bucket_name
+from dynakv._common.build import require_disks
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import (
     ArgumentTypeError,
@@ -62,7 +64,8 @@ class LocalCluster(ClusterWaits):
     data_dir : path, optional
         A persistent directory with one subdirectory per node. A cluster started on the same
         directory resumes with its data. Default: a temporary directory that is removed when the
-        cluster stops or is garbage collected.
+        cluster stops or is garbage collected. On Windows and macOS the default is memory, which
+        also outlasts `kill` and `restart`.
     buckets : mapping, optional
         Per-bucket properties, such as ``{"votes": {"conflict": "lww"}}``.
     tls : bool
@@ -84,6 +87,8 @@ class LocalCluster(ClusterWaits):
     ConfigError
         If the configuration is invalid: for example, N exceeds the number of nodes, R or W exceeds
         N, a bucket property is unknown, or the directory is in use.
+    UnsupportedError
+        On Windows and macOS, for a `data_dir`, ``storage="rocksdb"`` or ``mode="process"``.
     RequestTimeout
         If the cluster is not ready within `start_timeout`.
 
@@ -126,6 +131,14 @@ class LocalCluster(ClusterWaits):
         self._nodes: list[ClusterNode] = []
         self._begin_faults()
         self._template = template = cluster_config(nodes, config, buckets, fields)
+        if data_dir is not None and template.storage != "memory":
+            require_disks("leave out the directory")
+        # Without RocksDB, memory that outlives a node takes the place of its temporary directory.
+        self._keeps_stores = (
+            not _core.has_rocksdb and template.storage != "memory" and "storage" not in fields
+        )
+        if self._keeps_stores:
+            self._template = template = template.changed(storage="memory")
         self._temporary: TemporaryDirectory | None = None
         if data_dir is None:
             self._temporary = TemporaryDirectory()
@@ -176,6 +189,8 @@ class LocalCluster(ClusterWaits):
 
     def _new_node(self, config: NodeConfig) -> Node | ProcessNode:
         node = Node(config) if self._mode == "thread" else ProcessNode(config)
+        if self._keeps_stores and isinstance(node, Node):
+            node._kept_store = _core.KeptStore()
         if self._temporary:
             self._temporary.keep_for(node)
         return node
@@ -274,10 +289,10 @@ class LocalCluster(ClusterWaits):
         """
         node = self._node(index)
         patience = as_seconds("timeout", timeout)
-        if node.config.storage == "memory":
+        if node.config.storage == "memory" and not self._keeps_stores:
             raise ConfigError(
                 'a node with storage="memory" cannot be restarted, because it keeps no state; '
-                'use LocalCluster(storage="rocksdb"), the default'
+                "leave out the argument storage"
             )
         if node.running:  # one that failed says so again when it is stopped
             node.stop()

@@ -16,14 +16,11 @@ from dynakv._server.memory import (
     least_memory,
     parse_memory,
 )
+from dynakv._system.machine import machine_memory
 
 # What a node without a budget uses under overload, beside the data in flight.
 _DEFAULT_BYTES = 512 * MIB
 _LIMIT_FILES = {"cgroup2": ("memory.max", "memory.high"), "cgroup": ("memory.limit_in_bytes",)}
-
-
-def machine_memory() -> int:
-    return os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
 
 
 def check_machine_has(memory: int | str | None) -> None:

@@ -12,6 +12,7 @@ from typing import Self
 
 from dynakv import _core
 from dynakv._common.arguments import Seconds, as_seconds
+from dynakv._common.build import require_disks
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import ClosedError, ConfigError, DynakvError
 from dynakv._common.lifecycle import close_at_exit, fill_standard_streams
@@ -68,6 +69,8 @@ class Node:
         self._initial_members: Mapping[str, str] = {}
         self._refusal: DynakvError | None = None
         self._layout_version_at_start: int | None = None  # None: it cannot return as a spare
+        # With storage="memory": takes the place of a disk, so that a restart finds the data.
+        self._kept_store: _core.KeptStore | None = None
 
     def start(self) -> Self:
         """Open the storage, load any existing state, and start listening.
@@ -108,10 +111,12 @@ class Node:
                 "stop(), exit its with block, or choose another directory"
             )
         if config.storage != "memory":
+            require_disks('use storage="memory"')
             check_node_directory(Path(config.data_dir), config.name)
             check_not_second_cluster(Path(config.data_dir), self._listen)
         check_machine_has(config.memory)
         options = config._native_options()
+        options.kept_store = self._kept_store
         options.listen = self._listen
         options.http = self._bound.get(("http", config.http), config.http)
         options.resp = self._bound.get(("resp", config.resp), config.resp)

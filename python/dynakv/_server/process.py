@@ -16,6 +16,7 @@ from typing import Any
 
 from dynakv._common import exceptions as _exceptions
 from dynakv._common.arguments import Seconds, as_seconds
+from dynakv._common.build import require_rocksdb
 from dynakv._common.clock import monotonic
 from dynakv._common.exceptions import (
     ClosedError,
@@ -79,6 +80,7 @@ class ProcessNode:
     """A node in a child process, with the same methods as `Node`; controlled through pipes."""
 
     def __init__(self, config: NodeConfig) -> None:
+        require_rocksdb("run nodes as processes", 'use mode="thread", or run this on Linux')
         self.config = config
         self._child: subprocess.Popen[bytes] | None = None
         self._owner_pid = os.getpid()

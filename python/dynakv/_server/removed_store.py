@@ -7,7 +7,6 @@ controller. Only the store shows whether its data was handed over, so the node i
 
 from __future__ import annotations
 
-import os
 import shutil
 import tempfile
 import time
@@ -15,10 +14,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from dynakv._common.build import open_stored_copies
 from dynakv._common.exceptions import ClosedError, DynakvError, StorageError
-from dynakv._core import Layout, StoredCopies
+from dynakv._core import Layout
 from dynakv._server.config import NodeConfig
 from dynakv._server.shards import machine_of
+from dynakv._system.files import sync_directory
 
 if TYPE_CHECKING:
     from dynakv._server.node import Node
@@ -95,7 +96,7 @@ def _has_handed_over(config: NodeConfig) -> bool:
     nothing.
     """
     try:
-        store = StoredCopies(os.fsencode(config.data_dir), 0)
+        store = open_stored_copies(config.data_dir)
         return (
             _is_without_slots(store.layout, config.name)
             and not store.next(1)
@@ -132,13 +133,13 @@ def _set_aside(store: Path) -> None:
     prefix = _KEPT_PREFIX + time.strftime("%Y-%m-%dT%H%M%SZ-", time.gmtime())
     folder = Path(tempfile.mkdtemp(prefix=prefix, dir=store.parent))
     try:
-        _sync(store.parent)
+        sync_directory(store.parent)
         store.rename(folder / store.name)
     except OSError:
         folder.rmdir()
         raise
-    _sync(folder)
-    _sync(store.parent)
+    sync_directory(folder)
+    sync_directory(store.parent)
 
 
 def _erase(store: Path) -> None:
@@ -146,13 +147,5 @@ def _erase(store: Path) -> None:
     discarded = store.with_name("db.discarded")
     shutil.rmtree(discarded, ignore_errors=True)
     store.rename(discarded)
-    _sync(store.parent)
+    sync_directory(store.parent)
     shutil.rmtree(discarded, ignore_errors=True)
-
-
-def _sync(directory: Path) -> None:
-    descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from dynakv import _core
+from dynakv._common.build import open_stored_copies
 from dynakv._common.exceptions import ConfigError, DynakvError
 from dynakv._common.reading import counted
 
@@ -143,7 +143,7 @@ def _stored_node(directory: Path) -> _StoredNode | None:
     if not _has_store(directory):
         return None
     try:
-        stored = _core.StoredCopies(os.fsencode(directory), 0)
+        stored = open_stored_copies(directory)
     except ConfigError:
         return None
     layout = stored.layout

@@ -126,6 +126,7 @@ class SimLoop(asyncio.SelectorEventLoop):
         #: The first use of the real world. It fails the run even if the application catches it.
         self.refusal: SimulationError | None = None
         super().__init__(_Selector(self._wait))
+        self._clock_resolution = 1e-9  # as on Linux; with that of Windows, timers would fire early
         self._asyncgens: OrderedSet[object] = OrderedSet(weakref.WeakKeyDictionary())
         self.set_task_factory(None)
 

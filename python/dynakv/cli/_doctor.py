@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import ctypes
 import errno
 import os
 import re
-import resource
 import shutil
 import socket
 import statistics
@@ -19,6 +17,9 @@ from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Literal
+
+from dynakv import _core
+from dynakv._system import machine
 
 __all__ = ["Finding", "examine"]
 
@@ -76,6 +77,7 @@ def examine(
     checks: list[tuple[str, Callable[[], Iterator[Finding]]]] = [
         ("python", check_python),
         ("extension", check_extension),
+        ("build", check_build),
         ("rocksdb", check_rocksdb),
         ("extras", check_extras),
         ("disk", lambda: check_space(directory)),
@@ -85,6 +87,8 @@ def examine(
         ("port", lambda: check_port(listen)),
         ("clock", check_clock),
     ]
+    if not _core.has_rocksdb:
+        checks = [each for each in checks if each[0] not in ("rocksdb", "disk", "fsync")]
     if certificate is not None:
         checks.append(("certificate", lambda: check_certificate(certificate)))
     checks.append(("settings", lambda: check_settings(at, listen)))
@@ -112,11 +116,6 @@ def check_python() -> Iterator[Finding]:
 def check_extension() -> Iterator[Finding]:
     """The native module loads and is of this version."""
     remedy = "reinstall DynaKV: pip install --force-reinstall with its source directory or wheel"
-    try:
-        from dynakv import _core
-    except ImportError as error:
-        yield Finding("extension", "fail", str(error), remedy)
-        return
     native = _core.version
     try:
         installed = metadata.version("dynakv")
@@ -126,6 +125,16 @@ def check_extension() -> Iterator[Finding]:
     state: State = "ok" if native == installed else "fail"
     detail = native if state == "ok" else f"{native}, but the package is {installed}"
     yield Finding("extension", state, detail, "" if state == "ok" else remedy)
+
+
+def check_build() -> Iterator[Finding]:
+    """What this build has, and what it lacks."""
+    parts = dict.fromkeys(("client", "TLS", "simulator", "nodes in memory"), True)
+    parts |= dict.fromkeys(("nodes on disk", "node processes"), _core.has_rocksdb)
+    parts["Lua scripts"] = _core.has_lua
+    yield Finding("build", "ok", "has " + ", ".join(name for name, has in parts.items() if has))
+    if lacked := ", ".join(name for name, has in parts.items() if not has):
+        yield Finding("build", "warn", f"lacks {lacked}", "for these, use Linux or containers")
 
 
 def check_rocksdb() -> Iterator[Finding]:
@@ -238,15 +247,15 @@ def check_memory(memory: str | None) -> Iterator[Finding]:
     elif limit := memory_limits.cgroup_limit():
         yield Finding("memory", "ok", f"the cgroup's limit is {limit >> 20}MiB")
     else:
-        yield Finding("memory", "ok", f"{memory_limits.machine_memory() >> 20}MiB, no cgroup limit")
+        yield Finding("memory", "ok", f"{machine.machine_memory() >> 20}MiB, no cgroup limit")
 
 
 def check_open_files() -> Iterator[Finding]:
     """The process may open enough files and connections."""
-    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)  # a node raises its soft limit
-    enough = hard == resource.RLIM_INFINITY or hard >= OPEN_FILES_MIN
+    hard = machine.open_files_max()  # a node raises its soft limit
+    enough = hard is None or hard >= OPEN_FILES_MIN
     remedy = f"raise the hard limit to {OPEN_FILES_MIN} with LimitNOFILE= or in limits.conf"
-    detail = "unlimited" if hard == resource.RLIM_INFINITY else str(hard)
+    detail = "unlimited" if hard is None else str(hard)
     yield Finding("open files", "ok" if enough else "warn", detail, "" if enough else remedy)
 
 
@@ -258,7 +267,7 @@ def check_port(listen: str) -> Iterator[Finding]:
             host.strip("[]"), port, type=socket.SOCK_STREAM
         )[0]
         with socket.socket(family, kind, protocol) as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            machine.allow_rebinding(probe)
             probe.bind(address)
     except OSError as error:
         if error.errno == errno.EADDRINUSE:
@@ -319,14 +328,10 @@ def check_clock() -> Iterator[Finding]:
     """The calendar clock is kept right; only ``lww`` buckets and lifetimes depend on it."""
     now = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime())
     remedy = "run an NTP client such as chrony; lww buckets and TTLs depend on the clock"
-    unsynchronised = 5  # TIME_ERROR of adjtimex(2)
-    try:
-        state = ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(512))
-    except (AttributeError, OSError):
-        state = -1
-    if state == unsynchronised:
+    is_synchronised = machine.is_clock_synchronised()
+    if is_synchronised is False:
         yield Finding("clock", "warn", f"{now}, not synchronised", remedy)
-    elif state < 0:
+    elif is_synchronised is None:
         yield Finding("clock", "ok", f"{now}; synchronisation status unavailable")
     else:
         yield Finding("clock", "ok", f"{now}, synchronised")
@@ -334,7 +339,7 @@ def check_clock() -> Iterator[Finding]:
 
 def check_certificate(directory: str) -> Iterator[Finding]:
     """The files fit each other, and no certificate in the chain is about to expire."""
-    from dynakv import ConfigError, _core
+    from dynakv import ConfigError
 
     path = os.fsencode(directory)
     try:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ctypes
 import os
 import signal
 import subprocess
@@ -15,13 +14,13 @@ import typer
 
 import dynakv
 from dynakv._common.escapes import printable
+from dynakv._system.commands import ENDING_SIGNALS, Command
 from dynakv.cli._connecting import connect
 from dynakv.cli._durations import parse_duration
 from dynakv.cli._encodings import text_as_bytes
 from dynakv.cli._errors import reports_errors
 from dynakv.cli._options import At, Timeout
 from dynakv.cli._output import say
-from dynakv.cli._process_tree import ProcessTree
 
 __all__ = ["lock"]
 
@@ -31,7 +30,6 @@ _TTL_MIN_S = 1.0
 _EXTEND_AT, _TERMINATE_AT, _KILL_AT = 0.25, 0.75, 0.9
 _RETRY_PAUSE_S = 0.05
 _NOT_EXECUTABLE, _NOT_FOUND, _SIGNALLED = 126, 127, 128
-_PR_SET_PDEATHSIG = 1
 
 
 def _parse_ttl(text: str) -> float:
@@ -120,39 +118,21 @@ def _run(command: list[str], handle: dynakv.Lock, ttl: float, extended_at: float
     """Return the command's exit code as a shell would, or raise `LockLost`."""
     with _SignalRelay() as relay:
         try:
-            child = _start(command, handle.token)
+            started = Command(command, os.environ | {"DYNAKV_LOCK_TOKEN": str(handle.token)})
         except OSError as error:
             say(f"dynakv: cannot run {printable(command[0])}: {error.strerror}", stderr=True)
             return _NOT_FOUND if isinstance(error, FileNotFoundError) else _NOT_EXECUTABLE
-        relay.connect(child)
+        relay.connect(started)
+        child = started.process
         while not _exits_by(child, extended_at + ttl * _EXTEND_AT):
             try:
                 extended_at = _extend(handle, extended_at + ttl * _TERMINATE_AT)
             except dynakv.DynakvError as error:
-                _stop(child, kill_at=extended_at + ttl * _KILL_AT)
+                started.stop(kill_at=extended_at + ttl * _KILL_AT)
                 raise dynakv.LockLost(
                     f"the command was terminated, because the lock could not be extended: {error}"
                 ) from None
     return child.returncode if child.returncode >= 0 else _SIGNALLED - child.returncode
-
-
-def _start(command: list[str], token: int | None) -> subprocess.Popen[bytes]:
-    prctl = ctypes.CDLL(None).prctl if sys.platform == "linux" else None
-    return subprocess.Popen(
-        command,
-        env=os.environ | {"DYNAKV_LOCK_TOKEN": str(token)},
-        # If this process is killed, the command must not outlive the lock.
-        preexec_fn=prctl and (lambda: prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)),
-    )
-
-
-def _stop(child: subprocess.Popen[bytes], kill_at: float) -> None:
-    """Terminate the command and its descendants, and kill those that have not exited in time."""
-    with ProcessTree(child.pid) as tree:
-        tree.send(signal.SIGTERM)
-        if not tree.exits_by(kill_at):
-            tree.send(signal.SIGKILL)
-    child.wait()
 
 
 def _exits_by(child: subprocess.Popen[bytes], end: float) -> bool:
@@ -180,19 +160,18 @@ class _SignalRelay:
     """Passes termination signals to the command, including those that arrive while it starts."""
 
     def __init__(self) -> None:
-        self._child: subprocess.Popen[bytes] | None = None
+        self._child: Command | None = None
         self._early: list[int] = []
 
     def __enter__(self) -> _SignalRelay:
-        numbers = signal.SIGINT, signal.SIGTERM, signal.SIGHUP
-        self._before = {number: signal.signal(number, self._pass_on) for number in numbers}
+        self._before = {number: signal.signal(number, self._pass_on) for number in ENDING_SIGNALS}
         return self
 
     def __exit__(self, *_: object) -> None:
         for number, handler in self._before.items():
             signal.signal(number, handler)
 
-    def connect(self, child: subprocess.Popen[bytes]) -> None:
+    def connect(self, child: Command) -> None:
         self._child = child
         for number in self._early:
             self._send(number)
@@ -205,6 +184,5 @@ class _SignalRelay:
             self._send(number)
 
     def _send(self, number: int) -> None:
-        if self._child is not None and self._child.returncode is None:
-            with ProcessTree(self._child.pid) as tree:
-                tree.send(number)
+        if self._child is not None and self._child.process.returncode is None:
+            self._child.send(number)

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import errno
-import fcntl
 import os
 import re
 import shutil
-import stat
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
+
+from dynakv._system.files import copy_permissions, locked, open_for_update, sync_directory
 
 __all__ = ["is_stream", "partial_path", "replacing"]
 
@@ -28,39 +28,20 @@ def partial_path(file: str) -> Path:
     return Path(os.path.realpath(file) + ".partial")
 
 
-def _open_locked(partial: Path, mode: int) -> IO[bytes]:
-    descriptor = os.open(partial, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, mode)
-    stream = os.fdopen(descriptor, "r+b")
-    try:
-        fcntl.flock(stream, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        # Its last holder may have renamed it between the open and the lock.
-        is_ours = os.path.samestat(os.fstat(stream.fileno()), partial.stat())
-    except (BlockingIOError, FileNotFoundError):
-        is_ours = False
-    except OSError:  # a file system without locks
-        is_ours = True
-    if not is_ours:
-        stream.close()
-        raise OSError(errno.EBUSY, "another export is writing this file")
-    return stream
-
-
-def _copy_permissions(old: os.stat_result, stream: IO[bytes]) -> None:
-    for owner in (old.st_uid, -1):  # only root may change the user; others may change the group
-        with suppress(OSError):
-            os.fchown(stream.fileno(), owner, old.st_gid)
-            break
-    with suppress(OSError):  # a file system without modes
-        os.fchmod(stream.fileno(), stat.S_IMODE(old.st_mode))
-
-
-def _sync_directory(directory: Path) -> None:
-    with suppress(OSError):  # the file is in place, and not every directory can be synced
-        descriptor = os.open(directory, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+@contextmanager
+def _open_locked(partial: Path, mode: int) -> Iterator[IO[bytes]]:
+    """The lock stays if the block closes the stream, as it must before Windows renames the file."""
+    with (
+        os.fdopen(open_for_update(partial, mode), "r+b") as stream,
+        locked(partial, stream.fileno()) as is_ours,
+    ):
+        try:  # its last holder may have renamed it between the open and the lock
+            is_ours = is_ours and os.path.samestat(os.fstat(stream.fileno()), partial.stat())
+        except FileNotFoundError:
+            is_ours = False
+        if not is_ours:
+            raise OSError(errno.EBUSY, "another export is writing this file")
+        yield stream
 
 
 @contextmanager
@@ -82,7 +63,7 @@ def replacing(file: str, *, resume: bool) -> Iterator[IO[bytes]]:
     with _open_locked(partial, 0o666 if old is None else 0o600) as stream:
         try:
             if old is not None:
-                _copy_permissions(old, stream)
+                copy_permissions(old, stream.fileno())
             if starts_from_target:
                 with target.open("rb") as content:
                     shutil.copyfileobj(content, stream)
@@ -92,11 +73,14 @@ def replacing(file: str, *, resume: bool) -> Iterator[IO[bytes]]:
             yield stream
             stream.flush()
             os.fsync(stream.fileno())
+            stream.close()
             partial.replace(target)
         except BaseException:
             with suppress(OSError):
-                stream.flush()
-            if starts_from_target or os.fstat(stream.fileno()).st_size == 0:
-                partial.unlink(missing_ok=True)
+                stream.close()
+            with suppress(FileNotFoundError):
+                if starts_from_target or partial.stat().st_size == 0:
+                    partial.unlink()
             raise
-    _sync_directory(target.parent)
+    with suppress(OSError):  # the file is in place, and not every directory can be synced
+        sync_directory(target.parent)

@@ -99,7 +99,8 @@ def up(
         with unheard_is_fine():
             if as_json:
                 named = [_addresses_of(node) | _pid_of(node) for node in cluster.nodes]
-                print_data({"nodes": named, "mode": mode, "data_dir": str(cluster.data_dir)})
+                kept_in = None if _is_in_memory(cluster) else str(cluster.data_dir)
+                print_data({"nodes": named, "mode": mode, "data_dir": kept_in})
             else:
                 _introduce(cluster, temporary=directory is None)
         gone: set[str] = set()
@@ -143,6 +144,10 @@ def _addresses_of(node: ClusterNode) -> dict[str, str]:
     return own | {protocol: address for protocol, address in ports.items() if address}
 
 
+def _is_in_memory(cluster: dynakv.LocalCluster) -> bool:
+    return cluster.nodes[0].config.storage == "memory"
+
+
 def _pid_of(node: ClusterNode) -> dict[str, int]:
     return {"pid": node.pid} if node.pid else {}
 
@@ -162,5 +167,8 @@ def _introduce(cluster: dynakv.LocalCluster, *, temporary: bool) -> None:
         say(f"HTTP     curl -X PUT -d world http://{rows[0]['http']}/v1/buckets/default/keys/hello")
     if pages := cluster.http_addresses:
         say("web      " + " ".join(f"http://{page}/" for page in pages))
-    say(f"data     {cluster.data_dir}" + (" (removed on exit)" if temporary else ""))
+    if _is_in_memory(cluster):
+        say("data     in memory (lost on exit)")
+    else:
+        say(f"data     {cluster.data_dir}" + (" (removed on exit)" if temporary else ""))
     say("Press Ctrl-C to stop all nodes.")

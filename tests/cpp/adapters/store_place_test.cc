@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/adapters/system/system_identity.h"
 #include "tests/cpp/adapters/rocksdb/rocksdb_testing.h"
@@ -50,7 +51,7 @@ TEST(SystemClock, TimeDoesNotGoBack) {
   const Now second = system_now();
   EXPECT_GE(second.steady, first.steady);
   EXPECT_GT(first.wall.milliseconds, 1'600'000'000'000);
-  EXPECT_NE(system_random_seed(), system_random_seed());
+  EXPECT_NE(os::random_seed(), os::random_seed());
 }
 
 }  // namespace

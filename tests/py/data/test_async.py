@@ -104,7 +104,7 @@ def test_no_task_waits_for_ever_when_wake_ups_are_lost(
 
     async def body(kv: dynakv.AsyncClient) -> None:
         loop = asyncio.get_running_loop()
-        loop.remove_reader(kv._wakeup._fd)
+        kv._wakeup._stop_listening()
 
         async def get_until_one_waits() -> None:
             for _ in range(1000):  # one that ends before it is waited for needs no wake-up

@@ -20,7 +20,7 @@ def load(name):
 
 def blocks(document, language):
     """Return the fenced blocks of a language."""
-    text = (ROOT / document).read_text()
+    text = (ROOT / document).read_text(encoding="utf-8")
     return re.findall(rf"^```{language}\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
 
 

@@ -47,13 +47,13 @@ ADAPTER_LIBRARIES = {
 
 # Folder -> rule. Keys are relative to cpp/.
 LAYERS = {
-    "dynakv/base": Layer(third_party=("xxhash.h", "tl/expected.hpp", "absl/")),
+    "dynakv/base": Layer(third_party=("xxhash.h", "tl/expected.hpp", "absl/", "arm_acle.h")),
     "dynakv/domain": Layer(uses("base")),
     "dynakv/protocol": Layer(uses("base", "domain")),
     "dynakv/adapters": Layer(
         uses("base", "domain", "protocol"),
         third_party=tuple(p for library in ADAPTER_LIBRARIES.values() for p in library),
-        system=True,
+        system=True,  # only SYSTEM_ADAPTERS
     ),
     "dynakv/sim": Layer(
         uses("base", "domain", "protocol"),
@@ -66,11 +66,14 @@ LAYERS = {
     "dynakv/node": Layer(
         uses("base", "domain", "protocol", "adapters"),
         third_party=(*ASIO, "spdlog/", "nlohmann/"),
-        system=True,
     ),
     "dynakv/bindings": Layer(
         uses("base", "domain", "protocol", "node", "sim"),
-        headers=uses("dynakv/adapters/openssl/openssl_certificates.h"),
+        headers=uses(
+            "dynakv/adapters/memory/memory_store.h",
+            "dynakv/adapters/openssl/openssl_certificates.h",
+            "dynakv/adapters/system/os.h",
+        ),
         third_party=("pybind11/", "cxxabi.h"),  # the latter for threads that the interpreter ends
     ),
     # The simulator as a program: it puts the real store under the simulated disks.
@@ -117,6 +120,7 @@ FEATURES = {
 }
 # The same for the private packages of python/dynakv.
 PYTHON_PACKAGES = [
+    "_system",
     "_common",
     "_values",
     "_data",
@@ -134,6 +138,29 @@ PYTHON_PACKAGES = [
 SHARED_ADAPTER_HEADERS: dict[str, str] = {
     "dynakv/adapters/stream_filter.h": "sockets use what the adapter that encrypts offers",
     "dynakv/adapters/transport.h": "sockets implement the interface that front ends use",
+    "dynakv/adapters/system/os.h": "it hides the operating system from all others",
+    "dynakv/adapters/asio/asio_hosts.h": "certificates name IP addresses",
+}
+
+# Who may call the operating system: its own layer, and code that runs only on Linux.
+SYSTEM_ADAPTERS = ("system", "rocksdb", "lua")
+SYSTEM_PYTHON = (
+    "_system/",
+    "_server/allocator.py",  # glibc's
+    "_server/process.py",  # node processes
+    "_server/server.py",
+)
+SYSTEM_WORDS = {
+    ".cc": {
+        "system call": r"(?<![\w>)])::(?!operator)[a-z_]+\(|\bpthread_\w+\(",
+        "code for one system": r"\b(?:__linux__|__APPLE__|_WIN32|__GLIBC__)\b",
+    },
+    ".py": {
+        "system call": r"import (?:ctypes|fcntl|grp|pwd|resource|select|termios)\b"
+        r"|\bos\.(?:O_DIRECTORY|O_NOFOLLOW|fch\w+|fork|gete?uid|pidfd_\w+|sysconf|uname|waitid)\b"
+        r"|\bsignal\.SIG(?!INT|TERM)[A-Z]|\bpass_fds\b",
+        "code for one system": r"\bsys\.platform\b|\bos\.name\b",
+    },
 }
 
 # Words that would let the outside world into deterministic code.
@@ -171,6 +198,7 @@ SIMULATED_TESTS = {
     "test_sim_neighbours.py",
     "test_pytest_plugin_async.py",
     "test_recipes.py",
+    "test_foreign_wheel.py",
 }
 
 SKIPPED = {".git", ".venv", "build", "dist", "__pycache__", "testdata", "node_modules"}
@@ -348,6 +376,30 @@ def check_determinism(root: Path) -> list[str]:
     return found
 
 
+def check_system_calls(root: Path) -> list[str]:
+    """Only the layer for the operating system calls it, or knows which one it is."""
+    found = []
+    for path in files(root, "cpp/dynakv", "python", suffixes=(".h", ".cc", ".py")):
+        name = path.relative_to(root).as_posix()
+        if name.startswith(tuple(f"cpp/dynakv/adapters/{each}/" for each in SYSTEM_ADAPTERS)):
+            continue
+        if name.removeprefix("python/dynakv/").startswith(SYSTEM_PYTHON):
+            continue
+        if path.suffix == ".py":
+            matches = matching(SYSTEM_WORDS[".py"], path.read_text().splitlines())
+        else:
+            matches = matching(SYSTEM_WORDS[".cc"], code_lines(path.read_text()))
+        if name.startswith("cpp/dynakv/adapters/"):
+            without_system = Layer(third_party=LAYERS["dynakv/adapters"].third_party)
+            matches += [
+                (number, "header of the system")
+                for number, angle, header in includes(path)
+                if angle and not third_party_allowed(without_system, header)
+            ]
+        found += [finding(root, path, *each) for each in matches]
+    return found
+
+
 def end_of_group(text: str, at: int) -> int:
     """Past the bracket that closes the one which ends just before `at`."""
     depth = 1
@@ -419,6 +471,7 @@ def check_hashes(root: Path) -> list[str]:
 
 CHECKS = [
     check_hashes,
+    check_system_calls,
     check_layers,
     check_python_packages,
     check_adapters,
@@ -508,6 +561,12 @@ PLANTED = [
         check_adapters,
         "several libraries: ['asio', 'cereal']",
     ),
+    ("cpp/dynakv/node/a.cc", "#include <unistd.h>\n", check_layers, "unistd.h"),
+    ("cpp/dynakv/adapters/asio/a.cc", "#include <poll.h>\n", check_system_calls, "header"),
+    ("cpp/dynakv/node/a.cc", "int id = ::getpid();\n", check_system_calls, "system call"),
+    ("cpp/dynakv/protocol/a.cc", "#ifdef _WIN32\n", check_system_calls, "one system"),
+    ("python/dynakv/cli/a.py", "import fcntl\n", check_system_calls, "system call"),
+    ("python/dynakv/cli/a.py", "x = sys.platform\n", check_system_calls, "one system"),
     ("cpp/dynakv/base/a.cc", "auto t = Steady::steady_clock();\n", check_determinism, "clock"),
     ("cpp/dynakv/sim/a.cc", "std::jthread t;\n", check_determinism, "thread"),
     ("cpp/dynakv/protocol/a.h", "std::shared_mutex m;\n", check_determinism, "lock"),

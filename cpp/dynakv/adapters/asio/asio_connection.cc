@@ -1,11 +1,9 @@
 #include "dynakv/adapters/asio/asio_connection.h"
 
-#include <netinet/tcp.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
-
 #include <asio/buffer.hpp>
 #include <asio/error.hpp>
+
+#include "dynakv/adapters/system/os.h"
 
 namespace dynakv {
 namespace {
@@ -15,11 +13,7 @@ constexpr std::size_t kFrontendOutputKeptBytes = 16u << 10;
 /// Sent bytes kept before the rest is moved to the front. No more is ever moved than was sent, so
 /// sending takes linear time.
 constexpr std::size_t kCompactBytes = 256u << 10;
-
-void set_number(int socket, int level, int name, int value) {
-  // A missing option costs only how soon a vanished peer is noticed.
-  (void)::setsockopt(socket, level, name, &value, sizeof(value));
-}
+constexpr int kSendTimeoutSeconds = 10;
 
 }  // namespace
 
@@ -28,15 +22,8 @@ void AsioConnection::configure(const TransportOptions& options) {
   remote = socket.remote_endpoint(ignored);
   socket.non_blocking(true, ignored);
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
-  const int handle = socket.native_handle();
-  set_number(handle, SOL_SOCKET, SO_KEEPALIVE, 1);
-#ifdef __linux__
-  set_number(handle, IPPROTO_TCP, TCP_KEEPIDLE, 5);   // seconds of silence before the first probe
-  set_number(handle, IPPROTO_TCP, TCP_KEEPINTVL, 2);  // seconds between probes
-  set_number(handle, IPPROTO_TCP, TCP_KEEPCNT, 3);    // unanswered probes
-  // Milliseconds that sent data may be unacknowledged, or wait for a full receive window.
-  if (!options.allows_late_readers) set_number(handle, IPPROTO_TCP, TCP_USER_TIMEOUT, 10'000);
-#endif
+  os::probe_when_silent(socket.native_handle());
+  if (!options.allows_late_readers) os::time_out_sends(socket.native_handle(), kSendTimeoutSeconds);
   if (accepted && !options.serves_peers) {
     output.kept_bytes_max = sealed_.kept_bytes_max = kFrontendOutputKeptBytes;
   }
@@ -78,9 +65,7 @@ bool AsioConnection::write_once(TransportCounters& counters, asio::error_code& e
 }
 
 std::size_t AsioConnection::unacknowledged() {
-  int bytes = 0;
-  return ::ioctl(socket.native_handle(), TIOCOUTQ, &bytes) == 0 ? static_cast<std::size_t>(bytes)
-                                                                : 0;
+  return os::unacknowledged_bytes(socket.native_handle());
 }
 
 void AsioConnection::append_in_parts(std::shared_ptr<const Bytes> bytes, std::size_t part_bytes) {
@@ -100,7 +85,7 @@ void AsioConnection::take_part() {
 }
 
 void AsioConnection::limit_system_queue(std::size_t bytes) {
-  set_number(socket.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
+  os::limit_unsent_bytes(socket.native_handle(), static_cast<int>(bytes));
 }
 
 void AsioConnection::grow_input(std::size_t received_total) {

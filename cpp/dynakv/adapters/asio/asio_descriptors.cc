@@ -1,13 +1,10 @@
 #include "dynakv/adapters/asio/asio_descriptors.h"
 
-#include <poll.h>
-#include <sys/resource.h>
-
 #include <algorithm>
-#include <array>
-#include <limits>
 #include <tuple>
 #include <utility>
+
+#include "dynakv/adapters/system/os.h"
 
 namespace dynakv {
 namespace {
@@ -17,30 +14,8 @@ constexpr std::chrono::seconds kAuthenticationGrace{1};
 constexpr std::chrono::milliseconds kLimitReadInterval{5};
 constexpr std::chrono::milliseconds kDescriptorCountInterval{250};
 
-std::size_t descriptor_limit() {
-  constexpr auto kHighest = static_cast<rlim_t>(std::numeric_limits<int>::max());
-  rlimit limit{};
-  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? std::min(limit.rlim_cur, kHighest) : kHighest;
-}
-
 std::size_t descriptor_reserve(std::size_t limit) {
   return std::min(limit / 8, kDescriptorReserveMax);
-}
-
-/// Counts up to `enough`. The system assigns the lowest number first, so the search starts at the
-/// top and usually ends there.
-std::size_t count_free_descriptors(std::size_t limit, std::size_t enough) {
-  std::array<pollfd, 256> probes{};
-  std::size_t free_count = 0;
-  for (std::size_t end = limit; end > 0 && free_count < enough;) {
-    const std::size_t count = std::min(end, probes.size());
-    for (std::size_t i = 0; i < count; ++i) probes[i] = {static_cast<int>(--end), 0, 0};
-    if (::poll(probes.data(), count, 0) < 0) return enough;  // unknown; the next count decides
-    for (std::size_t i = 0; i < count; ++i) {
-      if ((probes[i].revents & POLLNVAL) != 0) ++free_count;
-    }
-  }
-  return std::min(free_count, enough);
 }
 
 }  // namespace
@@ -60,16 +35,16 @@ bool ConnectionPool::evict_unauthenticated() {
 }
 
 bool DescriptorBudget::has_room_for(const ConnectionPool& pool) {
-  const std::size_t limit = descriptor_limit();
+  const std::size_t limit = os::descriptor_limit();
   const std::size_t needed = descriptor_reserve(limit) * (pool.serves_peers() ? 1 : 2);
-  return count_free_descriptors(limit, needed) == needed;
+  return os::count_free_descriptors(limit, needed) == needed;
 }
 
 bool DescriptorBudget::has_room_for_client(std::size_t peer_connection_count) {
-  const std::size_t limit = descriptor_limit();
+  const std::size_t limit = os::descriptor_limit();
   const std::size_t reserve = descriptor_reserve(limit);
   const std::size_t needed = reserve + std::max(reserve / 4, peer_connection_count);
-  return count_free_descriptors(limit, needed) == needed;
+  return os::count_free_descriptors(limit, needed) == needed;
 }
 
 bool DescriptorBudget::evict_unauthenticated() {
@@ -78,7 +53,8 @@ bool DescriptorBudget::evict_unauthenticated() {
 
 std::string DescriptorBudget::describe_shortage() {
   return "the remaining file descriptors are reserved for storage and peers (limit " +
-         std::to_string(descriptor_limit()) + "); raise the limit with ulimit -n or LimitNOFILE";
+         std::to_string(os::descriptor_limit()) +
+         "); raise the limit with ulimit -n or LimitNOFILE";
 }
 
 void DescriptorBudget::enforce() {
@@ -86,12 +62,12 @@ void DescriptorBudget::enforce() {
   const auto now = std::chrono::steady_clock::now();
   if (now - limit_read_at_ < kLimitReadInterval) return;
   limit_read_at_ = now;
-  const std::size_t limit = descriptor_limit();
+  const std::size_t limit = os::descriptor_limit();
   const bool is_same_limit = std::exchange(limit_, limit) == limit;
   if (is_same_limit && now - counted_at_ < kDescriptorCountInterval) return;
   counted_at_ = now;
   const std::size_t reserve = descriptor_reserve(limit);
-  const std::size_t free_count = count_free_descriptors(limit, reserve / 2);
+  const std::size_t free_count = os::count_free_descriptors(limit, reserve / 2);
   // Beyond one reserve, so that peers can connect again.
   if (free_count < reserve / 2) evict(reserve + reserve / 2 - free_count, limit);
 }
@@ -106,7 +82,7 @@ void DescriptorBudget::evict(std::size_t count, std::size_t limit) {
     for (const auto& each : pool->connections()) {
       if (each == nullptr || !each->accepted) continue;
       // A descriptor above a lowered limit cannot be used again.
-      if (std::cmp_less(each->socket.native_handle(), limit)) candidates.push_back({pool, each});
+      if (os::Socket(each->socket.native_handle()) < limit) candidates.push_back({pool, each});
     }
   }
   // Unauthenticated ones first, then those of front ends; the newest first within each group.

@@ -57,7 +57,7 @@ Result<std::string> AsioTransport::listen(const std::string& address, bool any_i
   const auto listener = std::make_shared<Parts::Listener>(parts_->reactor.io);
   tcp::acceptor& acceptor = listener->acceptor;
   acceptor.open(endpoint.protocol(), error);
-  if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+  if (!error) os::allow_rebinding(acceptor.native_handle());
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(tcp::acceptor::max_listen_connections, error);
   if (error == asio::error::no_descriptors) {

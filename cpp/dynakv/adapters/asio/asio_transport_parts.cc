@@ -1,10 +1,10 @@
 #include "dynakv/adapters/asio/asio_transport_parts.h"
 
-#include <sys/resource.h>
-
 #include <cerrno>
 #include <chrono>
 #include <utility>
+
+#include "dynakv/adapters/system/os.h"
 
 namespace dynakv {
 namespace {
@@ -24,12 +24,10 @@ bool is_shortage(const asio::error_code& error) {
 }
 
 std::string describe_shortage(const asio::error_code& error) {
-  rlimit limit{};
-  if (error != asio::error::no_descriptors || ::getrlimit(RLIMIT_NOFILE, &limit) != 0) {
-    return error.message();
-  }
+  if (error != asio::error::no_descriptors) return error.message();
   return error.message() + "; the process has run out of file descriptors (limit " +
-         std::to_string(limit.rlim_cur) + "); raise the limit with ulimit -n or LimitNOFILE";
+         std::to_string(os::descriptor_limit()) +
+         "); raise the limit with ulimit -n or LimitNOFILE";
 }
 
 }  // namespace

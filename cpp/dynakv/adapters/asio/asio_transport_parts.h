@@ -18,6 +18,7 @@
 #include "dynakv/adapters/asio/asio_reactor_parts.h"
 #include "dynakv/adapters/asio/asio_resolver.h"
 #include "dynakv/adapters/asio/asio_transport.h"
+#include "dynakv/adapters/system/os.h"
 
 namespace dynakv {
 
@@ -35,8 +36,7 @@ struct AsioTransport::Parts final : ConnectionPool {
 
     void close() {
       asio::error_code ignored;
-      // A forked child has a copy of the socket, which would keep the port.
-      if (acceptor.is_open()) ::shutdown(acceptor.native_handle(), SHUT_RDWR);
+      if (acceptor.is_open()) os::stop_listening(acceptor.native_handle());
       acceptor.close(ignored);
       pause.cancel();
     }

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <chrono>
 #include <cstdio>
-#include <ctime>
 #include <limits>
 #include <map>
 #include <boost/beast/http/empty_body.hpp>
@@ -88,17 +88,19 @@ Status set_target(HttpRequest& request, BytesView target) {
 
 /// The names are English in every locale.
 std::string http_date(WallTime wall) {
-  const std::time_t since_epoch = wall.milliseconds / 1000;
-  std::tm utc{};
-  ::gmtime_r(&since_epoch, &utc);
+  namespace chrono = std::chrono;
+  const chrono::sys_seconds at(chrono::seconds(wall.milliseconds / 1000));
+  const chrono::sys_days day = chrono::floor<chrono::days>(at);
+  const chrono::year_month_day date(day);
+  const auto second = static_cast<int>((at - day).count());
   constexpr std::array kDays = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
   constexpr std::array kMonths = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
                                   "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
   std::array<char, 96> text{};
-  std::snprintf(text.data(), text.size(), "%s, %02d %s %04d %02d:%02d:%02d GMT",
-                kDays.at(static_cast<std::size_t>(utc.tm_wday)), utc.tm_mday,
-                kMonths.at(static_cast<std::size_t>(utc.tm_mon)), utc.tm_year + 1900, utc.tm_hour,
-                utc.tm_min, utc.tm_sec);
+  std::snprintf(text.data(), text.size(), "%s, %02u %s %04d %02d:%02d:%02d GMT",
+                kDays.at(chrono::weekday(day).c_encoding()), unsigned{date.day()},
+                kMonths.at(unsigned{date.month()} - 1), int{date.year()}, second / 3600,
+                second / 60 % 60, second % 60);
   return text.data();
 }
 

@@ -11,7 +11,8 @@ LuaEngine::LuaEngine() = default;
 LuaEngine::~LuaEngine() = default;
 
 std::optional<Bytes> LuaEngine::check(BytesView /*source*/, const ScriptLimits& /*limits*/) {
-  return "ERR scripts are not available: this server was built without Lua";
+  return "ERR scripts are not available: this server was built without Lua; run it on Linux, or in "
+         "a container";
 }
 
 ScriptResult LuaEngine::run(const ScriptCall& call, ScriptHost& /*host*/,

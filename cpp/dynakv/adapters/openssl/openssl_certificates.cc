@@ -1,6 +1,5 @@
 #include "dynakv/adapters/openssl/openssl_certificates.h"
 
-#include <arpa/inet.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 
@@ -9,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "dynakv/adapters/asio/asio_hosts.h"
 #include "dynakv/adapters/openssl/openssl_context.h"
 #include "dynakv/adapters/openssl/openssl_handles.h"
 #include "dynakv/adapters/openssl/openssl_x509.h"
@@ -65,13 +65,6 @@ Status check(const std::string& name, std::int64_t days) {
                 "a certificate can be valid for at most " + std::to_string(kDaysMax) + " days");
   }
   return {};
-}
-
-bool is_ip_address(const std::string& host) {
-  in6_addr parsed{};
-  return host.find('\0') == std::string::npos &&
-         (::inet_pton(AF_INET, host.c_str(), &parsed) == 1 ||
-          ::inet_pton(AF_INET6, host.c_str(), &parsed) == 1);
 }
 
 /// Follows RFC 1123, but allows underscores and a wildcard as the first label.

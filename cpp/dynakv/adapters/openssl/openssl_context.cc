@@ -1,7 +1,6 @@
 #include "dynakv/adapters/openssl/openssl_context.h"
 
 #include <openssl/pem.h>
-#include <sys/stat.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -13,6 +12,7 @@
 #include <vector>
 
 #include "dynakv/adapters/openssl/openssl_x509.h"
+#include "dynakv/adapters/system/os.h"
 
 namespace dynakv {
 namespace {
@@ -29,10 +29,7 @@ Error unusable(const std::string& path, const std::string& cause) {
   return {ErrorCode::invalid_argument, "cannot use " + printable(path, 1024) + ": " + cause};
 }
 
-bool exists(const std::string& path) {
-  struct stat found {};
-  return ::stat(path.c_str(), &found) == 0;
-}
+bool exists(const std::string& path) { return os::file_stamp(path) != os::FileStamp{}; }
 
 Result<OpensslPtr<BIO>> open_file(const std::string& path) {
   OpensslPtr<BIO> file(BIO_new_file(path.c_str(), "r"));

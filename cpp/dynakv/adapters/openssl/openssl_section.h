@@ -4,12 +4,11 @@
 // Threads: any.
 #pragma once
 
-#include <pthread.h>
-
 #include <atomic>
 #include <chrono>
-#include <new>
 #include <thread>
+
+#include "dynakv/adapters/system/os.h"
 
 namespace dynakv {
 
@@ -17,8 +16,7 @@ namespace dynakv {
 class OpensslSection {
  public:
   OpensslSection() {
-    static const int kError = pthread_atfork(begin_fork, end_fork_in_parent, end_fork_in_child);
-    if (kError != 0) throw std::bad_alloc();
+    [[maybe_unused]] static const bool kIsWatching = watch_forks();
     if (depth++ > 0) return;
     for (++open_count; fork_count != 0; ++open_count) {
       --open_count;
@@ -32,6 +30,10 @@ class OpensslSection {
   }
 
  private:
+  static bool watch_forks() {
+    os::call_at_forks(begin_fork, end_fork_in_parent, end_fork_in_child);
+    return true;
+  }
   /// It polls, because a child would inherit the waiters of a condition variable.
   static void await_zero(const std::atomic<int>& count) {
     while (count != 0) std::this_thread::sleep_for(std::chrono::microseconds(100));

@@ -1,7 +1,5 @@
 #include "dynakv/adapters/openssl/openssl_tls.h"
 
-#include <sys/stat.h>
-
 #include <cstdint>
 #include <ctime>
 #include <new>
@@ -10,6 +8,7 @@
 #include "dynakv/adapters/openssl/openssl_context.h"
 #include "dynakv/adapters/openssl/openssl_handles.h"
 #include "dynakv/adapters/openssl/openssl_x509.h"
+#include "dynakv/adapters/system/os.h"
 
 namespace dynakv {
 namespace {
@@ -21,15 +20,12 @@ constexpr char kHandshakeRecord = 22;
 constexpr char kAlertRecord = 21;
 
 /// Tells whether files have changed.
-using Stamp = std::vector<std::int64_t>;
+using Stamp = std::vector<os::FileStamp>;
 
 Stamp stamp_of(const std::string& directory) {
   Stamp stamp;
   for (const char* file : {kAuthorityFile, kCertificateFile, kKeyFile}) {
-    struct stat found {};
-    if (::stat((directory + file).c_str(), &found) != 0) found = {};
-    const auto changed = std::int64_t{found.st_mtim.tv_sec} * 1'000'000'000 + found.st_mtim.tv_nsec;
-    stamp.insert(stamp.end(), {static_cast<std::int64_t>(found.st_ino), found.st_size, changed});
+    stamp.push_back(os::file_stamp(directory + file));
   }
   return stamp;
 }

@@ -1,9 +1,10 @@
 #include "dynakv/adapters/openssl/openssl_x509.h"
 
-#include <arpa/inet.h>
-
 #include <array>
+#include <chrono>
 #include <ctime>
+
+#include "dynakv/adapters/asio/asio_hosts.h"
 
 namespace dynakv {
 namespace {
@@ -41,11 +42,7 @@ std::vector<std::string> dns_names_of(const X509* certificate) {
 std::vector<std::string> ip_addresses_of(const X509* certificate) {
   std::vector<std::string> addresses;
   for (const std::string& bytes : alternative_names(certificate, GEN_IPADD)) {
-    const bool is_v4 = bytes.size() == sizeof(in_addr);
-    if (!is_v4 && bytes.size() != sizeof(in6_addr)) continue;
-    std::array<char, INET6_ADDRSTRLEN> text{};
-    ::inet_ntop(is_v4 ? AF_INET : AF_INET6, bytes.data(), text.data(), INET6_ADDRSTRLEN);
-    addresses.emplace_back(text.data());
+    if (const std::string text = ip_address_text(bytes); !text.empty()) addresses.push_back(text);
   }
   return addresses;
 }
@@ -76,8 +73,11 @@ std::string quoted_name(const X509_NAME* name) {
 }
 
 std::int64_t seconds_of(const ASN1_TIME* time) {
-  std::tm utc = utc_of(time);
-  return ::timegm(&utc);
+  namespace chrono = std::chrono;
+  const std::tm utc = utc_of(time);
+  const chrono::sys_days day = chrono::year(utc.tm_year + 1900) / (utc.tm_mon + 1) / utc.tm_mday;
+  const chrono::seconds in_day((utc.tm_hour * 60 + utc.tm_min) * 60 + utc.tm_sec);
+  return (day.time_since_epoch() + in_day).count();
 }
 
 std::string date_of(const ASN1_TIME* time) {

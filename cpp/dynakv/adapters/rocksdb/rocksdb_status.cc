@@ -43,10 +43,6 @@ Error in_use(const std::string& directory, pid_t holder) {
 
 }  // namespace
 
-const char kRejoinRemedy[] =
-    "; move the directory away and let the node rejoin empty to recover its data from its peers; "
-    "do not run a repair tool: deleted data could reappear";
-
 bool is_no_space(const rocksdb::Status& status) {
   if (is_system_error(status, EDQUOT)) return true;
   // A write that was stalled behind the failed flush gets only the text of its error (11.8).

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "dynakv/base/result.h"
+#include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
 
@@ -29,8 +30,5 @@ Error open_error(const rocksdb::Status& status, const std::string& directory);
 
 /// The version_mismatch for a directory that a later release wrote; `evidence` says how that shows.
 Error newer_format_error(const std::string& directory, const std::string& evidence);
-
-/// The end of every message about a directory that must not be used again.
-extern const char kRejoinRemedy[];
 
 }  // namespace dynakv

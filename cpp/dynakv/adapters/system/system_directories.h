@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "dynakv/base/bytes.h"
 #include "dynakv/base/result.h"
 
 namespace dynakv {
@@ -16,6 +17,10 @@ namespace dynakv {
 /// Creates a directory with mode 0700, and its missing parents with the default mode. Returns
 /// false, and changes nothing, if the directory exists. Errors: storage.
 Result<bool> create_private_directory(const std::string& path);
+
+/// Writes a file with mode 0600 under another name, and renames it, without a sync.
+/// Errors: storage.
+Status replace_private_file(const std::string& path, BytesView content);
 
 /// Removes group and world access from a directory that the world can access, and from its files.
 /// Group access without world access is an operator's choice, and stays. Does nothing if there is

@@ -1,4 +1,4 @@
-// Fibers on the C library's user contexts.
+// Fibers on stacks of the operating system.
 #pragma once
 
 #include <memory>

@@ -24,7 +24,4 @@ inline constexpr char kPlaceFileName[] = "PLACE";
 /// durably and for the owner only, and reads the evidence. Errors: storage.
 Result<StartEvidence> system_evidence(const std::string& directory);
 
-/// 64 random bits from the kernel, to seed Random; blocks until the kernel has gathered enough.
-std::uint64_t system_random_seed();
-
 }  // namespace dynakv

@@ -21,6 +21,9 @@ struct ApiRoute {
   std::string_view parameters;
 };
 
+/// What the budget counts for a request beside its bytes; see kItemOverhead.
+constexpr std::size_t kExchangeOverhead = 8 * kItemOverhead;
+
 constexpr std::string_view kReadTerms = " r sloppy timeout ";
 constexpr std::string_view kWriteTerms = " r w sloppy timeout ";
 constexpr std::string_view kPutTerms = " r w ttl overwrite if_unchanged sloppy timeout ";
@@ -171,7 +174,7 @@ Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request, api::
 }  // namespace
 
 void HttpApi::add(ConnectionId connection, HttpRequest request, ClientProof proof) {
-  const std::size_t bytes = sizeof(Exchange) + request.bytes();
+  const std::size_t bytes = kExchangeOverhead + request.bytes();
   held_bytes_ += bytes;
   exchanges_.push_back(
       {{connection}, std::move(request), Caller(service_, std::move(proof)), bytes});

@@ -7,8 +7,8 @@
 
 #include "dynakv/adapters/asio/asio_transport.h"
 #include "dynakv/adapters/openssl/openssl_tls.h"
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/adapters/system/system_clock.h"
-#include "dynakv/adapters/system/system_identity.h"
 #include "dynakv/node/client/client_loop.h"
 #include "dynakv/node/support/resources.h"
 
@@ -42,11 +42,11 @@ struct Client::Parts {
 
   Parts(Arguments given, ClientDoor door, const Layout* layout)
       : arguments(std::move(given)),
-        loop(arguments.contact_points, arguments.options, Random(system_random_seed()),
+        loop(arguments.contact_points, arguments.options, Random(os::random_seed()),
              std::move(door)) {
     if (layout != nullptr) loop.set_layout(*layout);
     thread = std::thread([this] {
-      name_thread("dynakv client");
+      os::name_thread("dynakv client");
       loop.run();
     });
   }

@@ -1,5 +1,5 @@
 // Finished batches on their way to an event loop, with one descriptor that wakes it once for all of
-// them (PERFORMANCE §1: eventfd drained once per wake).
+// them.
 //
 // Threads: any.
 #pragma once
@@ -8,20 +8,16 @@
 #include <mutex>
 #include <vector>
 
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/node/client/client.h"
 
 namespace dynakv {
 
+/// Its constructor throws std::system_error when the system gives no descriptor.
 class CompletionQueue {
  public:
-  /// Throws std::system_error when the system gives no descriptor.
-  CompletionQueue();
-  ~CompletionQueue();
-  CompletionQueue(const CompletionQueue&) = delete;
-  CompletionQueue& operator=(const CompletionQueue&) = delete;
-
   /// Readable while drain() would return something.
-  int descriptor() const { return read_end_; }
+  int descriptor() const { return signal_.descriptor(); }
 
   void push(std::vector<std::shared_ptr<Batch>> finished);
   std::vector<std::shared_ptr<Batch>> drain();
@@ -29,9 +25,7 @@ class CompletionQueue {
  private:
   std::mutex mutex_;
   std::vector<std::shared_ptr<Batch>> finished_;
-  /// The same descriptor where the system has eventfd, the ends of a pipe elsewhere.
-  int read_end_ = -1;
-  int write_end_ = -1;
+  os::WakeSignal signal_;
 };
 
 }  // namespace dynakv

@@ -1,10 +1,6 @@
 #include "dynakv/node/http/http_hosts.h"
 
-#include <arpa/inet.h>
-#include <unistd.h>
-
-#include <array>
-
+#include "dynakv/adapters/asio/asio_hosts.h"
 #include "dynakv/node/api/http_api.h"
 #include "dynakv/node/http/http_pages.h"
 
@@ -22,20 +18,12 @@ std::string host_of(std::string authority) {
   return in_lower_case(authority);
 }
 
-bool is_ip_address(const std::string& host) {
-  in6_addr parsed{};
-  return ::inet_pton(AF_INET, host.c_str(), &parsed) == 1 ||
-         ::inet_pton(AF_INET6, host.c_str(), &parsed) == 1;
-}
-
 }  // namespace
 
 HttpHosts::HttpHosts(const std::string& bound, const std::vector<std::string>& configured)
     : is_loopback_(bound.starts_with("127.") || bound.starts_with("[::1]")), names_{"localhost"} {
   for (const std::string& address : configured) names_.insert(host_of(address));
-  std::array<char, 256> machine{};
-  if (::gethostname(machine.data(), machine.size() - 1) == 0)
-    names_.insert(host_of(machine.data()));
+  if (const std::string own = own_host_name(); !own.empty()) names_.insert(host_of(own));
 }
 
 std::optional<HttpAnswer> HttpHosts::refusal(const HttpRequest& request) const {

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/adapters/rocksdb/rocksdb_status.h"
 #include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/node/observe/node_status.h"
 

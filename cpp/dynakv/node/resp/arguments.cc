@@ -10,6 +10,7 @@
 #include <limits>
 #include <utility>
 
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/domain/object/entry.h"
 #include "dynakv/protocol/containers/container.h"
 
@@ -26,12 +27,6 @@ constexpr std::int64_t kRepeatCountMax = 1'000'000;
 constexpr std::int64_t kLastDeadlineMs = 253'402'300'799'999;
 
 char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
-/// The host program may have set a locale with a decimal comma.
-locale_t plain_locale() {
-  static const locale_t kLocale = ::newlocale(LC_ALL_MASK, "C", nullptr);
-  return kLocale;
-}
 
 CommandError invalid_expiry(BytesView command) {
   return CommandError("ERR invalid expire time in '" + std::string(command) + "' command");
@@ -199,7 +194,7 @@ std::optional<long double> parse_float(BytesView text) {
   const std::string terminated(text);
   char* end = nullptr;
   errno = 0;
-  const long double value = ::strtold_l(terminated.c_str(), &end, plain_locale());
+  const long double value = os::strtold_in_c_locale(terminated.c_str(), &end);
   const bool is_out_of_range = errno == ERANGE && (std::isinf(value) || value == 0);
   if (end != terminated.data() + text.size() || is_out_of_range || std::isnan(value)) {
     return std::nullopt;
@@ -211,7 +206,7 @@ std::optional<double> parse_double(BytesView text) {
   const std::string terminated(text);
   char* end = nullptr;
   errno = 0;
-  const double value = ::strtod_l(terminated.c_str(), &end, plain_locale());
+  const double value = os::strtod_in_c_locale(terminated.c_str(), &end);
   if (end != terminated.data() + text.size() || std::isnan(value)) return std::nullopt;
   return value;
 }
@@ -226,13 +221,18 @@ double score_argument(BytesView argument, const char* error) {
 }
 
 Bytes float_sum(long double value, long double increment) {
-  const long double sum = value + increment;
+  const long double sum =
+      os::has_wide_floats() ? value + increment : static_cast<double>(value + increment);
   if (!std::isfinite(sum)) throw CommandError("ERR increment would produce NaN or Infinity");
   std::array<char, kFloatTextBytesMax> digits{};
-  const auto written = std::to_chars(digits.data(), digits.data() + digits.size(), sum,
-                                     std::chars_format::fixed, kFloatDecimals);
-  Bytes text(digits.data(), written.ptr);
-  text.erase(text.find_last_not_of('0') + 1);
+  char* const first = digits.data();
+  char* const last = first + digits.size();
+  constexpr auto kFixed = std::chars_format::fixed;
+  // So many decimals of a double would show its rounding error: 10.59999999999999964 for 10.6.
+  Bytes text(first, os::has_wide_floats()
+                        ? std::to_chars(first, last, sum, kFixed, kFloatDecimals).ptr
+                        : std::to_chars(first, last, static_cast<double>(sum), kFixed).ptr);
+  if (text.find('.') != text.npos) text.erase(text.find_last_not_of('0') + 1);
   if (text.ends_with('.')) text.pop_back();
   return text == "-0" ? "0" : text;
 }

@@ -6,16 +6,11 @@
 #include <utility>
 
 #include "dynakv/adapters/asio/asio_transport.h"
-#include "dynakv/adapters/memory/memory_store.h"
-#include "dynakv/adapters/rocksdb/rocksdb_reader.h"
-#include "dynakv/adapters/rocksdb/rocksdb_store.h"
-#include "dynakv/adapters/system/system_directories.h"
-#include "dynakv/adapters/system/system_identity.h"
-#include "dynakv/node/disk/store_format.h"
+#include "dynakv/adapters/system/os.h"
+#include "dynakv/node/disk/opened_store.h"
 #include "dynakv/node/net/reported_settings.h"
 #include "dynakv/node/server/node_loop.h"
 #include "dynakv/node/support/resources.h"
-#include "dynakv/protocol/identity/volatile_directory.h"
 
 namespace dynakv {
 namespace {
@@ -24,48 +19,10 @@ namespace {
 /// RocksDB and three of the store's upkeep.
 constexpr int kNodeThreadCount = 10 + kFetcherCount;
 
-Result<StartEvidence> evidence_for(const NodeOptions& options, Random& random) {
-  if (options.storage == StorageKind::rocksdb) return system_evidence(options.data_dir);
-  // A store in memory has no past to prove, so any evidence will do.
-  return StartEvidence{random.bytes(16), Bytes(kVolatilePlace)};
-}
-
-/// RocksDB would create its directory world-readable, and would not sync the parent.
-Status create_store_directory(const std::string& data_dir) {
-  const auto created = create_private_directory(store_directory(data_dir));
-  if (!created) return fail(created.error());
-  return sync_directory(data_dir);
-}
-
-Result<std::unique_ptr<DurableStore>> open_store(const NodeOptions& options,
-                                                 const StartEvidence& evidence) {
-  if (options.storage == StorageKind::memory) {
-    return std::unique_ptr<DurableStore>(std::make_unique<MemoryStore>());
-  }
-  if (const Status made = create_store_directory(options.data_dir); !made)
-    return fail(made.error());
-  RocksDbOptions store;
-  store.directory = store_directory(options.data_dir);
-  if (options.accept_backup) {
-    const Status adopted = RocksDbReader::adopt_checkpoint(store.directory);
-    if (!adopted) return fail(adopted.error());
-  }
-  store.boot_id = evidence.boot_id;
-  store.block_cache_bytes = options.block_cache_bytes;
-  store.memtable_bytes = options.memtable_bytes;
-  store.has_slot_memtable = options.has_slot_memtable;
-  store.compaction_rate_max = options.compaction_rate_max;
-  auto opened = RocksDbStore::open(std::move(store));
-  if (!opened) return fail(opened.error());
-  if (const Status ready = prepare_store_format(**opened, options); !ready)
-    return fail(ready.error());
-  return std::unique_ptr<DurableStore>(std::move(*opened));
-}
-
 }  // namespace
 
 struct Node::Parts {
-  Parts(NodeOptions node_options, std::unique_ptr<DurableStore> store, Random random)
+  Parts(NodeOptions node_options, std::shared_ptr<DurableStore> store, Random random)
       : options(std::move(node_options)), loop(options, std::move(store), random) {}
 
   static Result<std::unique_ptr<Parts>> start(NodeOptions options);
@@ -98,17 +55,15 @@ struct Node::Parts {
 };
 
 Result<std::unique_ptr<Node::Parts>> Node::Parts::start(NodeOptions options) {
-  Random random(system_random_seed());
-  const auto evidence = evidence_for(options, random);
-  if (!evidence) return fail(evidence.error());
-  auto store = open_store(options, *evidence);
+  Random random(os::random_seed());
+  auto store = open_store(options, random);
   if (!store) return fail(store.error());
-  auto parts = std::make_unique<Parts>(std::move(options), std::move(*store), random);
-  if (const Status opened = parts->loop.open(*evidence, random.stream("core")); !opened) {
+  auto parts = std::make_unique<Parts>(std::move(options), std::move(store->store), random);
+  if (const Status opened = parts->loop.open(store->evidence, random.stream("core")); !opened) {
     return fail(opened.error());
   }
   parts->thread = std::thread([parts = parts.get()] {
-    name_thread("dynakv " + parts->options.name);
+    os::name_thread("dynakv " + parts->options.name);
     parts->loop.run();
   });
   return parts;
@@ -116,7 +71,7 @@ Result<std::unique_ptr<Node::Parts>> Node::Parts::start(NodeOptions options) {
 
 Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
   if (const Status valid = validate(options); !valid) return fail(valid.error());
-  raise_open_file_limit();
+  os::raise_descriptor_limit();
   if (const Status able = check_threads(kNodeThreadCount); !able) return fail(able.error());
   auto parts = start_with_resources([&] { return Parts::start(std::move(options)); });
   if (!parts) return fail(parts.error());

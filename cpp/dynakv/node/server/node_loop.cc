@@ -49,7 +49,7 @@ void enter_core(const Input& input) {
 
 }  // namespace
 
-NodeLoop::NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> store, Random random)
+NodeLoop::NodeLoop(const NodeOptions& options, std::shared_ptr<DurableStore> store, Random random)
     : options_(options),
       log_(options.log_level, options.log_format, options.name),
       store_(std::move(store)),

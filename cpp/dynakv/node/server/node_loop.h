@@ -42,7 +42,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
  public:
   enum class End : int { none = 0, graceful = 1, kill = 2 };
 
-  NodeLoop(const NodeOptions& options, std::unique_ptr<DurableStore> store, Random random);
+  NodeLoop(const NodeOptions& options, std::shared_ptr<DurableStore> store, Random random);
 
   /// Before run(): listens, starts the core and makes its first step durable.
   Status open(const StartEvidence& evidence, Random random);
@@ -159,7 +159,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   Log log_;
   NodeMonitor monitor_{options_, log_};
   std::string address_;
-  std::unique_ptr<DurableStore> store_;
+  std::shared_ptr<DurableStore> store_;
   DiskWatch disk_watch_{options_, *store_, log_};
   std::unique_ptr<Interpreter> interpreter_;
   std::unique_ptr<StepRunner> runner_;

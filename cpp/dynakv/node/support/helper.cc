@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/base/check.h"
 #include "dynakv/node/support/resources.h"
 
@@ -11,7 +12,7 @@ namespace dynakv {
 
 Helper::Helper(const char* name, std::function<Status()> work, std::function<void()> notify)
     : work_(std::move(work)), notify_(std::move(notify)), thread_([this, name] {
-        name_thread(name);
+        os::name_thread(name);
         run();
       }) {}
 

@@ -2,10 +2,10 @@
 
 #include <spdlog/logger.h>
 #include <spdlog/sinks/base_sink.h>
-#include <unistd.h>
 
 #include <mutex>
 
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/node/support/json_text.h"
 #include "dynakv/node/support/log_writer.h"
 
@@ -40,7 +40,7 @@ class QueuedSink final : public spdlog::sinks::base_sink<std::mutex> {
   }
 
   LogFormat format_;
-  LogWriter writer_{STDERR_FILENO};
+  LogWriter writer_{os::kStandardError};
   std::size_t dropped_count_ = 0;
 };
 

@@ -1,9 +1,5 @@
 #include "dynakv/node/support/log_writer.h"
 
-#include <poll.h>
-#include <unistd.h>
-
-#include <cerrno>
 #include <chrono>
 #include <condition_variable>
 #include <deque>
@@ -12,31 +8,18 @@
 #include <system_error>
 #include <thread>
 
+#include "dynakv/adapters/system/os.h"
+
 namespace dynakv {
 
 struct LogWriter::Queue {
-  // Not through stdio, whose lock the process needs when it exits.
-  void write_line(std::string_view rest) const {
-    while (!rest.empty()) {
-      const ssize_t count = ::write(descriptor, rest.data(), rest.size());
-      if (count >= 0) {
-        rest.remove_prefix(static_cast<std::size_t>(count));
-      } else if (errno == EAGAIN) {
-        pollfd writable{descriptor, POLLOUT, 0};
-        ::poll(&writable, 1, -1);
-      } else if (errno != EINTR) {
-        return;
-      }
-    }
-  }
-
   // One write for each line, so that those of several nodes do not mix in a pipe.
   void drain() {
     std::unique_lock lock(mutex);
     for (; !lines.empty(); lines.pop_front()) {
       const std::string& line = lines.front();
       lock.unlock();
-      write_line(line);
+      os::write_all(descriptor, line);  // not through stdio, whose lock an exit needs
       lock.lock();
       bytes -= line.size();
     }

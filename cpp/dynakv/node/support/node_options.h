@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,6 +16,8 @@
 #include "dynakv/protocol/config/options.h"
 
 namespace dynakv {
+
+class MemoryStore;
 
 /// When an effect may leave the node (DESIGN §8).
 enum class Durability : std::uint8_t {
@@ -91,6 +94,9 @@ struct NodeOptions {
   bool insecure = false;
   Durability durability = Durability::group;
   StorageKind storage = StorageKind::rocksdb;
+  /// With StorageKind::memory: a store that outlives the node, so that it can be started again as
+  /// from a disk. REQUIRES: no running node has it.
+  std::shared_ptr<MemoryStore> kept_store;
   /// Blocks of RocksDB kept in memory, bytes.
   std::size_t block_cache_bytes = 64u << 20;
   /// A memtable of RocksDB, bytes. With half as much, small puts took a tenth more CPU time.

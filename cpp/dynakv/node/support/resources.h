@@ -16,18 +16,8 @@
 
 namespace dynakv {
 
-/// Names the calling thread, as debuggers and `top -H` show it; 15 bytes of the name are seen. Only
-/// Linux has such names.
-void name_thread(const std::string& name);
-
-/// Has `handler` run in the child of each later fork. Throws std::bad_alloc.
-void call_after_forks(void (*handler)());
-
 /// Starts as many threads at once and ends them again. Errors: overloaded.
 Status check_threads(int count);
-
-/// Raises the soft limit on open files to the hard one, for tables and connections.
-void raise_open_file_limit();
 
 /// `overloaded`, with what the system said and what to do.
 Error missing_resource(const std::exception& thrown);

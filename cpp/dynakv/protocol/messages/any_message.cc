@@ -31,8 +31,10 @@ class ByteCounter {
   template <List Items>
   void count(const Items& items) {
     using T = typename Items::value_type;
-    bytes_ += items.size() * sizeof(T);
-    if constexpr (!std::is_trivially_copyable_v<T>) {
+    if constexpr (std::is_trivially_copyable_v<T>) {
+      bytes_ += items.size() * sizeof(T);
+    } else {
+      bytes_ += items.size() * kItemOverhead;
       for (const T& item : items) count(item);
     }
   }
@@ -42,7 +44,7 @@ class ByteCounter {
   }
   void count(const Error& error) { bytes_ += error.message.size(); }
   void count(const ExplainRecord& record) {
-    if (record) bytes_ += sizeof(Explain) + record->events.size() * sizeof(ExplainEvent);
+    if (record) bytes_ += (1 + record->events.size()) * kItemOverhead;
   }
 
   std::size_t bytes_ = 0;

@@ -133,7 +133,7 @@ void RangeCoordinator::note_answer(Now now, Read& read, Owner& owner,
   read.explain.note(now.steady, kind, owner.node);
   std::size_t bytes = 0;
   for (const EncodedItem& item : page->items) {
-    bytes += sizeof(item) + item.sort_key.size() + item.object.size();
+    bytes += 2 * kBytesOverhead + item.sort_key.size() + item.object.size();
   }
   reads_.add_bytes(read, bytes);
   owner.answer = Answer::listed;

@@ -1,5 +1,7 @@
 #include "dynakv/protocol/storage/incomplete_slots.h"
 
+#include <bit>
+#include <cstring>
 #include <utility>
 
 #include "dynakv/base/byte_io.h"
@@ -36,10 +38,16 @@ Result<SlotSet> decode_slot_ranges(BytesView record) {
 }  // namespace
 
 std::uint32_t next_slot(const SlotSet& slots, std::uint32_t from) {
-  if (from >= kSlotCount) return kSlotCount;
-  // Only the bitset itself can skip whole words, by this extension of libstdc++.
-  const std::size_t found = from == 0 ? slots._Find_first() : slots._Find_next(from - 1);
-  return static_cast<std::uint32_t>(found);
+  // A bitset has no standard way to skip whole words, but every library stores them in this order.
+  static_assert(sizeof(SlotSet) == kSlotCount / 8 && std::endian::native == std::endian::little);
+  for (; from < kSlotCount; from += 64 - from % 64) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, reinterpret_cast<const char*>(&slots) + from / 64 * sizeof(word),
+                sizeof(word));
+    word >>= from % 64;
+    if (word != 0) return from + static_cast<std::uint32_t>(std::countr_zero(word));
+  }
+  return kSlotCount;
 }
 
 SlotSet first_slots(const SlotSet& slots, std::uint32_t from, std::size_t count_max) {

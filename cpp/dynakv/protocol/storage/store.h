@@ -228,4 +228,9 @@ class DurableStore : public Store {
   virtual void note_busy(Instant /*now*/, bool /*is_busy*/) {}
 };
 
+/// The end of every message about a directory that must not be used again.
+inline constexpr char kRejoinRemedy[] =
+    "; move the directory away and let the node rejoin empty to recover its data from its peers; "
+    "do not run a repair tool: deleted data could reappear";
+
 }  // namespace dynakv

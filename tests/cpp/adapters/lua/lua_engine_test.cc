@@ -9,7 +9,8 @@ using LuaScripts = LuaFixture;
 #ifdef DYNAKV_WITHOUT_LUA
 TEST(LuaDisabled, SaysSo) {
   EXPECT_EQ(LuaEngine().check("return 1", {}),
-            "ERR scripts are not available: this server was built without Lua");
+            "ERR scripts are not available: this server was built without Lua; run it on Linux, or "
+            "in a container");
 }
 #endif
 

@@ -6,13 +6,15 @@
 #include <string>
 #include <thread>
 
+#include "dynakv/adapters/system/os.h"
+
 namespace dynakv {
 namespace {
 
 TEST(Resources, AThreadHasAsMuchOfItsNameAsTheSystemTakes) {
   std::string seen;
   std::thread([&] {
-    name_thread("dynakv a-long-name");
+    os::name_thread("dynakv a-long-name");
     char name[16] = {};
     pthread_getname_np(pthread_self(), name, sizeof(name));
     seen = name;

@@ -1,5 +1,4 @@
 // INFO, with the fields that dashboards for Redis read.
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -7,8 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/node/resp/connection/handlers.h"
-#include "dynakv/node/support/process_usage.h"
 #include "dynakv/protocol/messages/write_reply.h"
 
 namespace dynakv::resp {
@@ -36,7 +35,7 @@ std::string size_lines(const std::string& name, std::uint64_t bytes) {
          info_line((name + "_human").c_str(), with_decimals(mebibytes, 2) + "M");
 }
 
-std::string memory_lines(const ProcessUsage& usage) {
+std::string memory_lines(const os::ProcessUsage& usage) {
   const double ratio = static_cast<double>(usage.resident_bytes) /
                        static_cast<double>(std::max<std::uint64_t>(usage.private_bytes, 1));
   return size_lines("used_memory", usage.private_bytes) +
@@ -129,13 +128,13 @@ std::vector<std::pair<std::string, std::string>> info_sections(const Session& se
   NodeStatus status = server.context.host.status();
   const auto uptime_s = static_cast<std::uint64_t>(
       (session.caller.service().now().steady - server.started_at).milliseconds() / 1000);
-  const ProcessUsage usage = process_usage();
+  const os::ProcessUsage usage = os::process_usage();
   return {
       {"Server",
        info_line("redis_version", kRedisVersion) + info_line("redis_mode", "standalone") +
            info_line("server_name", "dynakv") + info_line("dynakv_node", printable(status.name)) +
-           info_line("os", operating_system()) + info_line("arch_bits", 8 * sizeof(void*)) +
-           info_line("process_id", std::to_string(::getpid())) +
+           info_line("os", os::description()) + info_line("arch_bits", 8 * sizeof(void*)) +
+           info_line("process_id", std::to_string(os::process_id())) +
            info_line("run_id", to_string(status.id)) + info_line("tcp_port", server.port) +
            info_line("uptime_in_seconds", uptime_s) +
            info_line("uptime_in_days", uptime_s / 86'400)},

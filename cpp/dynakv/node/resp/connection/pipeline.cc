@@ -194,7 +194,7 @@ bool Pipeline::parse_next() {
   Job& job = next_.emplace_back(*this);
   job.request = std::move(*request);
   const Arguments& arguments = job.request.arguments;
-  for (const Bytes& each : arguments) job.bytes += sizeof(Bytes) + each.size();
+  for (const Bytes& each : arguments) job.bytes += kBytesOverhead + each.size();
   job_bytes_ += job.bytes;
   job.command = is_command ? find_command(arguments.front()) : nullptr;
   if (job.command == nullptr || !job.command->accepts(arguments.size())) return true;

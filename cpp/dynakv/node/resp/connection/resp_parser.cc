@@ -159,7 +159,7 @@ bool RespParser::read_bulk_header(const RespLimits& limits) {
     refuse("ERR the command is larger than " + std::to_string(kRespCommandBytesMax) + " bytes");
   } else {
     arguments_.emplace_back();
-    command_bytes_ += sizeof(Bytes);
+    command_bytes_ += kBytesOverhead;
   }
   return true;
 }

@@ -92,7 +92,7 @@ void admit_to_batch(const Execution& execution, Batch& batch, const Command& com
 }
 
 void queue(Batch& batch, const Command* command, Arguments arguments) {
-  for (const Bytes& each : arguments) batch.bytes += sizeof(Bytes) + each.size();
+  for (const Bytes& each : arguments) batch.bytes += kBytesOverhead + each.size();
   if (batch.bytes > kRespCommandBytesMax) {
     batch.commands = {};
     throw CommandError("ERR the commands after MULTI exceed 32 MiB");

@@ -35,7 +35,7 @@ Program decode_program(BytesView bytes) {
   Program program{static_cast<ProgramMode>(in.fixed<std::uint8_t>()), in.fixed<std::uint8_t>() != 0,
                   in.fixed<std::uint64_t>()};
   // As many as the commands after one MULTI can have; it bounds the memory of the views.
-  std::size_t words_left = kRespCommandBytesMax / sizeof(Bytes);
+  std::size_t words_left = kRespCommandBytesMax / kBytesOverhead;
   const auto count = [&] {
     const std::size_t found = in.count(1);
     if (found > words_left) in.refuse();

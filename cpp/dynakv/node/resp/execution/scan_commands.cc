@@ -112,7 +112,7 @@ Task<> list_strong_keys(Call& call) {
     if (words.empty()) throw CommandError("ERR a page of the scan is malformed");
     cursor = words.front();
     for (const BytesView key : std::span(words).subspan(1)) {
-      if (found.emplace(key).second) bytes += 2 * sizeof(Bytes) + key.size();
+      if (found.emplace(key).second) bytes += 2 * kBytesOverhead + key.size();
     }
     if (bytes > 2 * kResponseBytesMax)
       throw CommandError("ERR the reply would exceed 64 MiB; use SCAN");

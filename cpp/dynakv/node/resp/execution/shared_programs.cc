@@ -18,7 +18,7 @@ constexpr Duration kUnsharedTime = seconds(1);
 bool is_shareable(const QueuedCommand& queued) {
   const Command& command = *queued.command;
   std::size_t bytes = 0;
-  for (const Bytes& argument : queued.arguments) bytes += sizeof(Bytes) + argument.size();
+  for (const Bytes& argument : queued.arguments) bytes += kBytesOverhead + argument.size();
   return bytes <= kSharedCommandBytesMax && command.has_keys() && command.uses_data() &&
          !command.has(kScript);
 }

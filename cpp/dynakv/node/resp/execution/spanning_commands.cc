@@ -35,7 +35,7 @@ Task<Members> combine(const Call& call, std::span<const Bytes> names, Combinatio
       return;
     }
     for (const auto& member : members) {
-      if (result.emplace(member.first).second) bytes += 2 * sizeof(Bytes) + member.first.size();
+      if (result.emplace(member.first).second) bytes += 2 * kBytesOverhead + member.first.size();
     }
     charge.set(bytes);
     if (bytes > kResponseBytesMax) throw CommandError("ERR the union would exceed 64 MiB");

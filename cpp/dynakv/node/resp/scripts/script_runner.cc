@@ -185,7 +185,7 @@ void publish_in_script(DataCall& call) {
   if (call.context == nullptr || !call.context->is_in_script) throw CommandError(kSyntaxError);
   CallContext& context = *call.context;
   context.publication_bytes +=
-      sizeof(Publication) + call.arguments[1].size() + call.arguments[2].size();
+      2 * kBytesOverhead + call.arguments[1].size() + call.arguments[2].size();
   if (context.publication_bytes > kPublicationBytesMax) {
     throw RequestFailed(ErrorCode::value_too_large,
                         "a script can publish 12 MiB; nothing was changed");

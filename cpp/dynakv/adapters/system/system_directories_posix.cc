@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <filesystem>
 #include <system_error>
 
@@ -46,6 +47,18 @@ Result<bool> create_private_directory(const std::string& path) {
   const std::error_code cause = last_error();
   if (fs::is_directory(own, error)) return false;
   return fail(storage_error("create", path, cause));
+}
+
+Status replace_private_file(const std::string& path, BytesView content) {
+  const std::string partial = path + ".new";
+  const int file = ::open(partial.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+  if (file < 0) return fail(ErrorCode::storage, "cannot create " + partial);
+  const bool is_written =
+      ::write(file, content.data(), content.size()) == static_cast<ssize_t>(content.size());
+  if (::close(file) != 0 || !is_written || std::rename(partial.c_str(), path.c_str()) != 0) {
+    return fail(ErrorCode::storage, "cannot write " + path);
+  }
+  return {};
 }
 
 Status close_to_others(const std::string& directory) {

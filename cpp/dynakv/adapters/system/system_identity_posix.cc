@@ -1,7 +1,6 @@
 #include "dynakv/adapters/system/system_identity.h"
 
 #include <fcntl.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,8 +9,8 @@
 #include <fstream>
 #include <iterator>
 
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/adapters/system/system_directories.h"
-#include "dynakv/base/check.h"
 
 namespace dynakv {
 namespace {
@@ -64,19 +63,9 @@ Result<StartEvidence> system_evidence(const std::string& directory) {
   StartEvidence evidence;
   evidence.boot_id = line_of("/proc/sys/kernel/random/boot_id");
   // An unknown boot id counts as a new start of the machine, to be on the safe side.
-  if (evidence.boot_id.empty()) evidence.boot_id = std::to_string(system_random_seed());
+  if (evidence.boot_id.empty()) evidence.boot_id = std::to_string(os::random_seed());
   evidence.place = line_of("/etc/machine-id") + "/" + *folder + "/" + *file;
   return evidence;
-}
-
-std::uint64_t system_random_seed() {
-  std::uint64_t seed = 0;
-  ssize_t count = -1;
-  do {
-    count = ::getrandom(&seed, sizeof(seed), 0);
-  } while (count < 0 && errno == EINTR);
-  DYNAKV_CHECK(count == sizeof(seed));
-  return seed;
 }
 
 }  // namespace dynakv

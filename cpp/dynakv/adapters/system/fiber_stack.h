@@ -1,0 +1,24 @@
+// A second stack for the calling thread, and the switch between the two.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+
+namespace dynakv {
+
+class FiberStack {
+ public:
+  /// As much as a thread has. Only the pages that are used take memory.
+  static constexpr std::size_t kBytes = std::size_t{8} << 20;
+
+  /// The first enter() calls `run`, which must not return. Null if the system refuses the stack.
+  static std::unique_ptr<FiberStack> make(void (*run)(void*), void* argument);
+  virtual ~FiberStack() = default;
+
+  /// Continues on this stack, until leave().
+  virtual void enter() = 0;
+  /// `is_last`: it will not be entered again.
+  virtual void leave(bool is_last) = 0;
+};
+
+}  // namespace dynakv
