@@ -6,6 +6,9 @@
 add_library(pybind11::module INTERFACE IMPORTED)
 target_include_directories(pybind11::module INTERFACE ${DYNAKV_PYTHON_INCLUDES})
 list(GET DYNAKV_PYTHON_INCLUDES 0 pybind11_INCLUDE_DIR)
+if(APPLE)  # Zig's linker crashes on -bundle, and Python loads either kind
+  set(CMAKE_SHARED_MODULE_CREATE_CXX_FLAGS -shared)
+endif()
 
 function(dynakv_add_foreign_module name)
   add_library(${name} MODULE)

@@ -4,7 +4,9 @@
 # shellcheck source=../packaging/cross.sh
 source packaging/cross.sh
 
-WINE_PYTHON=3.12 # Wine 8 lacks functions that later versions call
+# Wine 8 lacks functions that later versions of these call.
+WINE_PYTHON=3.12
+WINE_PACKAGES=('typer<0.27' 'numpy<2')
 FOREIGN_TEST_PACKAGES=(pytest pytest-xdist pytest-asyncio hypothesis typer rich redis httpx)
 
 # install_foreign <site-packages> <wheel> <Python version> <platform tag> <package...>
@@ -47,7 +49,7 @@ stage_windows() {
   [[ -d $home ]] || cp -a "$(foreign_python windows "$WINE_PYTHON")" "$home"
   rm -f "$home/DLLs/_wmi.pyd" # with it, platform.machine() ends Wine 8
   install_foreign "$home/Lib/site-packages" dist/dynakv-*-cp"${WINE_PYTHON/./}"-*win_amd64.whl \
-    "$WINE_PYTHON" win_amd64 colorama tzdata "typer<0.27" # later ones need a DLL that Wine 8 lacks
+    "$WINE_PYTHON" win_amd64 colorama tzdata matplotlib "${WINE_PACKAGES[@]}"
   cat >"$folder/python" <<SCRIPT
 #!/bin/sh
 export WINEPREFIX='$folder/wine' WINEDEBUG=-all WINEPATH='Z:$home/Library/bin' LC_ALL=C.UTF-8
@@ -55,8 +57,9 @@ export WINEDLLOVERRIDES=mscoree,mshtml,winemenubuilder.exe=
 exec wine '$home/python.exe' "\$@"
 SCRIPT
   chmod +x "$folder/python"
-  [[ -d $folder/wine ]] || "$folder/python" -c 'import os; os.system("winecfg -v win10")' | cat
-  portable_tests "$folder/python" | cat # Python under Wine cannot write to a file of the host
+  # Python under Wine does not start if a standard stream is a file of the host.
+  "$folder/python" -c 'import os; os.system("winecfg -v win10")' </dev/null |& cat
+  portable_tests "$folder/python" |& cat
 }
 
 stage_arm64_build() { ./dev wheel --platform arm64 "$(python_version /usr/bin/python3)"; }

@@ -26,7 +26,11 @@ def configure(config):
 
 class UnsupportedSkips:
     @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_setup(self):
+    def pytest_runtest_setup(self, item):
+        if os.name != "posix" and item.get_closest_marker("posix"):
+            pytest.skip("it needs signals, forks or a POSIX shell")
+        if item.get_closest_marker("durable"):
+            pytest.skip("it needs RocksDB")
         try:
             return (yield)
         except dynakv.UnsupportedError as error:

@@ -155,6 +155,16 @@ def test_ctrl_c_ends_a_request_and_the_client_goes_on(kind):
         assert program.communicate(timeout=60)[0].split() == ["interrupted", "True"]
 
 
+def test_up_serves_until_ctrl_c():
+    with running("-m", "dynakv", "up", "--json") as up:
+        lines = iter(lambda: up.stdout.readline().rstrip() or pytest.fail("it has ended"), "}")
+        said = json.loads("".join([*lines, "}"]))
+        with dynakv.connect(said["nodes"][0]["address"], timeout=60) as client:
+            assert len(client.put("key", b"value", w="all").acked) == 3
+        up.send_signal(signal.SIGINT)
+        assert up.wait(60) == 0
+
+
 WRITER = """
 import os, sys, dynakv
 

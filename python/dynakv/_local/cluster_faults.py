@@ -5,9 +5,11 @@ from __future__ import annotations
 import shutil
 from collections.abc import Iterable, Iterator
 
+from dynakv import _core
 from dynakv._common.arguments import Seconds, as_seconds, check_real
 from dynakv._common.exceptions import ConfigError
 from dynakv._server.cluster_config import ClusterNode
+from dynakv._server.node import Node
 
 Indices = int | Iterable[int]
 
@@ -61,6 +63,8 @@ class ClusterFaults:
         node.kill()
         self._paused.discard(i)
         shutil.rmtree(node.config.data_dir, ignore_errors=True)
+        if isinstance(node, Node) and node._kept_store is not None:
+            node._kept_store = _core.KeptStore()
 
     def partition(self, a: Indices, b: Indices, *, one_way: bool = False) -> None:
         """Partition nodes `a` from nodes `b`; with `one_way`, drop only messages from `a` to `b`.

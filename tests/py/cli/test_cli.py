@@ -388,6 +388,7 @@ def test_output_that_cannot_be_written(cli: Cli, redirection: str, arguments: li
     assert "cannot write the output" in result.stderr
 
 
+@pytest.mark.posix
 def test_input_that_is_closed_writes_nothing(cli: Cli, key: str) -> None:
     result = in_shell(command("put", key, "-"), "<&-", cli.at)
     assert result.returncode == FAILED
@@ -444,7 +445,7 @@ def read_json(process: subprocess.Popen[bytes]) -> Any:
         line = process.stdout.readline()
         assert line, f"ended with {process.wait()}"
         lines.append(line)
-        if line == b"}\n":
+        if line.rstrip() == b"}":
             return json.loads(b"".join(lines))
 
 
@@ -457,6 +458,7 @@ def stop(process: subprocess.Popen[bytes], number: signal.Signals) -> int:
 
 
 @pytest.mark.parametrize("mode", ["thread", "process"])
+@pytest.mark.durable
 def test_up_runs_until_ctrl_c(mode: str) -> None:
     arguments = ["up", "2", "--json", *(["--process"] if mode == "process" else [])]
     with subprocess.Popen(command(*arguments), stdout=subprocess.PIPE) as process:
@@ -527,12 +529,14 @@ def test_serve_alone_keeps_its_data(tmp_path: Path) -> None:
             assert status == 0
 
 
+@pytest.mark.durable
 def test_serve_without_a_cluster_says_how(cli: Cli, tmp_path: Path) -> None:
     result = cli.run("serve", "--name", "n1", "--data-dir", str(tmp_path), "--log-level", "off")
     assert result.exit_code == USAGE
     assert "--member" in result.stderr
 
 
+@pytest.mark.durable
 def test_serve_forms_a_cluster_from_its_first_members(
     tmp_path: Path, wait_until: WaitUntil
 ) -> None:
@@ -566,6 +570,7 @@ def test_serve_forms_a_cluster_from_its_first_members(
     assert statuses == [0, 0, 0]
 
 
+@pytest.mark.durable
 def test_serve_runs_several_nodes_side_by_side(tmp_path: Path) -> None:
     arguments = ["serve", "--name", "a", "--data-dir", str(tmp_path), "-n", "1", "--shards", "2"]
     with subprocess.Popen(command(*arguments, "--json"), stdout=subprocess.PIPE) as process:
@@ -627,6 +632,7 @@ def test_node_config_takes_the_file_and_lets_options_win(tmp_path: Path) -> None
 # ------------------------------------------------------------------ doctor
 
 
+@pytest.mark.durable
 def test_doctor_finds_this_machine_fit(cli: Cli, tmp_path: Path) -> None:
     data = cli.data("doctor", "--dir", str(tmp_path), "--listen", "127.0.0.1:0")
     assert data["fit"]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+
 import pytest
 
 pytest.importorskip("typer")
@@ -42,7 +44,7 @@ def test_every_ttl_takes_units(run_cli, kv, key):
     assert_days(4, "k", key)
     run_cli("expire", "k", "5d", "--bucket", key)
     assert_days(5, "k", key)
-    run_cli("lock", "l", "--bucket", key, "--ttl", "5m", "--wait", "1m", "--", "true")
+    run_cli("lock", "l", "--bucket", key, "--ttl", "5m", "--wait", "1m", "--", sys.executable, "-V")
     run_cli("lock", "l", "--bucket", key, "--ttl", "500ms", "--", "true", exits=2)
 
 

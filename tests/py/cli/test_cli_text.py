@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import pty
 import re
 import shlex
 import subprocess
@@ -72,18 +71,20 @@ def test_the_console_escapes_what_commands_print_directly(capsys):
     assert capsys.readouterr().out.startswith(r":id: \x1b]0;title\x07\xc2\x9b")
 
 
+@pytest.mark.posix
 def test_get_escapes_a_value_only_on_a_terminal(run_cli, kv, key, cluster, monkeypatch):
     from dynakv.cli._data import get
 
     kv.put(key, b"a\tb\n\x1b[2J")
     assert run_cli("get", key).stdout_bytes == b"a\tb\n\x1b[2J"
-    screen, device = pty.openpty()
+    screen, device = os.openpty()
     with open(screen, "rb", 0) as reader, open(device, "w") as terminal:
         monkeypatch.setattr(sys, "stdout", terminal)
         get(key, at=cluster.addresses[0])
         assert reader.readline() + reader.readline() == b"a\tb\r\n\\x1b[2J\r\n"
 
 
+@pytest.mark.posix
 def test_each_key_is_one_line_that_a_shell_reads_back(run_cli, kv, key):
     kv.bucket(key).put_many(dict.fromkeys(ODD_KEYS, b"v"))
     lines = run_cli("scan", "--bucket", key).stdout.splitlines()

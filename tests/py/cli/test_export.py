@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import errno
-import fcntl
 import json
 import os
 import stat
 
 import dynakv
 import pytest
+from dynakv._system.files import locked
 
 pytest.importorskip("typer")
 
@@ -74,6 +74,7 @@ def test_another_kind_of_file_is_not_continued(run_cli, file, key, content):
     assert list(file.parent.iterdir()) == [file]
 
 
+@pytest.mark.posix
 def test_links_and_permissions_stay(run_cli, file, key):
     file.chmod(0o640)
     link = file.with_name("latest")
@@ -85,6 +86,7 @@ def test_links_and_permissions_stay(run_cli, file, key):
     assert len(keys_in(file)) == 10
 
 
+@pytest.mark.posix
 def test_a_named_pipe_is_written_and_not_replaced(run_cli, file, key):
     pipe = file.with_name("pipe")
     os.mkfifo(pipe)
@@ -95,8 +97,8 @@ def test_a_named_pipe_is_written_and_not_replaced(run_cli, file, key):
 
 
 def test_two_exports_do_not_share_a_file(run_cli, file, key):
-    with file.with_name("all.jsonl.partial").open("w") as other:
-        fcntl.flock(other, fcntl.LOCK_EX)
+    partial = file.with_name("all.jsonl.partial")
+    with partial.open("w") as other, locked(partial, other.fileno()):
         assert "another export" in run_cli("export", file, "--bucket", key, exits=2).stderr
     assert file.read_text() == "yesterday\n"
 

@@ -119,6 +119,7 @@ def test_an_encoding_that_the_file_contradicts_is_reported(run_cli, key, given, 
 
 
 @pytest.mark.parametrize("answer", ["y", "n"])
+@pytest.mark.posix
 def test_a_terminal_is_asked_before_a_bucket_is_ignored(cluster, kv, key, tmp_path, answer):
     file = tmp_path / "two.jsonl"
     file.write_text(lines({"bucket": key + it, "key": "k", "value": "v"} for it in "ab"))

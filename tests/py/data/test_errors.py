@@ -225,7 +225,7 @@ def config(path: Path, name: str = "solo", **fields: object) -> dynakv.NodeConfi
 def test_port_in_use(cluster: dynakv.LocalCluster, tmp_path: Path) -> None:
     taken = cluster.addresses[0]
     with pytest.raises(dynakv.ConfigError, match="in use") as caught:
-        dynakv.Node(config(tmp_path, listen=taken)).start()
+        dynakv.Node(config(tmp_path, listen=taken, storage="memory")).start()
     assert taken in str(caught.value)
 
 
@@ -258,7 +258,7 @@ def test_data_directory_in_use_by_another_process(tmp_path: Path) -> None:
 
 def test_only_loopback_without_the_flag(tmp_path: Path) -> None:
     with pytest.raises(dynakv.ConfigError, match="insecure"):
-        dynakv.Node(config(tmp_path, listen="0.0.0.0:0")).start()
+        dynakv.Node(config(tmp_path, listen="0.0.0.0:0", storage="memory")).start()
 
 
 def test_node_without_a_layout(tmp_path: Path) -> None:

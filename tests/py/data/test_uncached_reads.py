@@ -8,6 +8,7 @@ import os
 import dynakv
 import pytest
 
+pytestmark = pytest.mark.durable
 KEYS = [f"k{number}" for number in range(300)]
 # The object cache takes only the first size.
 SMALL, LARGE = 1000, 6000

@@ -41,6 +41,13 @@ def test_without_rocksdb_a_cluster_keeps_its_data_through_kills(without_rocksdb)
         assert not list(cluster.data_dir.glob("n*/*"))
 
 
+def test_without_rocksdb_a_wiped_node_is_empty(without_rocksdb):
+    with dynakv.LocalCluster(3) as cluster:
+        for index in range(3):
+            cluster.wipe(index)
+        assert cluster.nodes[0].start().layout is None
+
+
 def test_without_rocksdb_an_added_node_keeps_its_data_too(without_rocksdb):
     with dynakv.LocalCluster(1) as cluster:
         added = cluster.add_node()

@@ -247,7 +247,7 @@ def test_a_wiped_node_recovers(three: dynakv.LocalCluster, wait_until: WaitUntil
     kv = three.client()
     kv.put("k", b"v", w="all")
     directory = Path(three.data_dir, "n1")
-    assert any(directory.iterdir())
+    assert not dynakv._core.has_rocksdb or any(directory.iterdir())
     three.wipe(1)
     assert three.running == [True, False, True]
     assert not directory.exists()

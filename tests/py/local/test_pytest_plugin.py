@@ -157,6 +157,7 @@ def seeds_of(result: pytest.RunResult) -> list[int]:
     return [int(seed) for seed in re.findall(r"^seed (\d+)", result.stdout.str(), re.MULTILINE)]
 
 
+@pytest.mark.posix
 def test_a_failure_prints_the_seed_and_what_replays_it(inner: pytest.Pytester) -> None:
     result = run(inner, FAILING)
     result.assert_outcomes(failed=4)

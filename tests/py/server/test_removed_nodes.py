@@ -229,7 +229,7 @@ def test_a_store_without_slots_is_kept_unless_it_is_empty(pair, monkeypatch, rem
     """A real node is in these states only for a moment, so the store's answers are replaced."""
     pair.leave()
     empty = {"layout": pair.a.layout, "next.return_value": [], "hint_owners.return_value": []}
-    monkeypatch.setattr(removed_store, "StoredCopies", lambda *_: mock.Mock(**empty | remains))
+    monkeypatch.setattr(removed_store, "open_stored_copies", lambda _: mock.Mock(**empty | remains))
     pair.b.start().wait_ready(60, peers=1)
     assert len(kept_stores(pair.directory)) == 1
 

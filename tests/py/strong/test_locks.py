@@ -172,7 +172,8 @@ def test_a_handle_that_has_lost_its_lock_can_acquire_it_again(new_simulation):
 
 def test_the_command_gets_the_token_and_its_exit_code_is_passed_on(run_cli, kv, key, tmp_path):
     file = tmp_path / "token"
-    run_cli("lock", key, "--", "sh", "-c", f"echo $DYNAKV_LOCK_TOKEN > {file}; exit 7", exits=7)
+    script = "import os, sys; print(os.getenv('DYNAKV_LOCK_TOKEN'), file=open(sys.argv[1], 'w'))"
+    run_cli("lock", key, "--", sys.executable, "-c", f"{script}; sys.exit(7)", file, exits=7)
     assert "cannot run" in run_cli("lock", key, "--", tmp_path / "absent", exits=127).output
     kv.admin.buckets()
     with kv.bucket("locks").lock(key, wait=0) as lock:

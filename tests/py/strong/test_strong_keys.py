@@ -174,7 +174,7 @@ def test_the_redis_protocol_writes_only_to_a_single_partition(new_cluster):
     redis = pytest.importorskip("redis")
     cluster, kv = new_cluster(1, resp=True, buckets={"db0": {"conflict": "strong"}})
     with (
-        redis.Redis.from_url(f"redis://{cluster.resp_addresses[0]}") as client,
+        redis.from_url(f"redis://{cluster.resp_addresses[0]}", socket_keepalive=False) as client,
         pytest.raises(redis.ResponseError, match="single_partition"),
     ):
         client.set("k", "1")

@@ -19,7 +19,7 @@ NOTEBOOKS = sorted(path.stem for path in FOLDER.glob("*.ipynb"))
 
 
 def cells(name: str) -> list[dict[str, Any]]:
-    loaded: list[dict[str, Any]] = json.loads((FOLDER / f"{name}.ipynb").read_text())["cells"]
+    loaded: list[dict[str, Any]] = json.loads((FOLDER / f"{name}.ipynb").read_bytes())["cells"]
     return loaded
 
 
@@ -35,7 +35,7 @@ def test_the_notebooks_are_found() -> None:
 
 def test_the_notebooks_are_small_and_listed() -> None:
     assert sum(path.stat().st_size for path in FOLDER.glob("*.ipynb")) < 5_000_000
-    page = (ROOT / "docs/notebooks.md").read_text()
+    page = (ROOT / "docs/notebooks.md").read_text(encoding="utf-8")
     assert [name for name in NOTEBOOKS if f"../notebooks/{name}.ipynb" not in page] == []
 
 
@@ -48,7 +48,7 @@ def test_a_notebook_is_committed_with_portable_outputs(name: str) -> None:
     types = [kind for cell in code for output in cell["outputs"] for kind in output.get("data", ())]
     assert set(types) == {"image/svg+xml", "text/plain"}
     assert types.count("image/svg+xml") >= 2
-    metadata = json.loads((FOLDER / f"{name}.ipynb").read_text())["metadata"]
+    metadata = json.loads((FOLDER / f"{name}.ipynb").read_bytes())["metadata"]
     assert metadata == {
         "kernelspec": {"display_name": "Python 3", "language": "python", "name": "python3"},
         "language_info": {"name": "python"},
@@ -110,7 +110,7 @@ def test_a_simulated_notebook_has_the_same_outputs_in_each_run(name: str, tmp_pa
 @pytest.mark.parametrize("source", ["assert 1 == 2", "import os; os.getcwd()"])
 def test_a_failed_assertion_or_a_local_path_fails(source: str, tmp_path: Path) -> None:
     shutil.copy(FOLDER / "build.py", tmp_path / "build.py")
-    notebook = json.loads((FOLDER / f"{NOTEBOOKS[0]}.ipynb").read_text())
+    notebook = json.loads((FOLDER / f"{NOTEBOOKS[0]}.ipynb").read_bytes())
     notebook["cells"] = [
         {
             "cell_type": "code",

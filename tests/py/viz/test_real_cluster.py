@@ -167,7 +167,7 @@ def test_a_new_redis_database_is_drawn_through_an_older_client_and_a_ring_throug
     with dynakv.LocalCluster(1, storage="memory", resp=True, resp_consistency="strong") as cluster:
         kv = cluster.client()
         host, _, port = cluster.resp_addresses[0].rpartition(":")
-        with redis.Redis(host, int(port), db=3) as client:
+        with redis.Redis(host, int(port), db=3, socket_keepalive=False) as client:
             client.rpush("jobs", 1, 2, 3)
         assert held(viz.replicas(kv.bucket("db3"), "jobs")) == {"n0": ["(list of size 3)"]}
     assert viz.ring(kv).data()["nodes"][0]["state"] == "unknown"

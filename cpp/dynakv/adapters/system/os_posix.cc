@@ -16,6 +16,11 @@
 
 #include "dynakv/base/check.h"
 
+// On macOS, it adds the functions that take a locale to the headers that precede it.
+#if __has_include(<xlocale.h>)
+#include <xlocale.h>
+#endif
+
 namespace dynakv::os {
 
 std::string description() {

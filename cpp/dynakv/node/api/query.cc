@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "dynakv/adapters/system/os.h"
 #include "dynakv/domain/object/entry.h"
 #include "dynakv/node/api/documents.h"
 #include "dynakv/node/support/percent_encoding.h"
@@ -70,10 +71,11 @@ bool Query::flag(const char* name) const {
 std::optional<double> Query::number(const char* name) const {
   const auto text = find(name);
   if (!text) return std::nullopt;
-  double number = 0;
-  const char* const end = text->data() + text->size();
-  const auto parsed = std::from_chars(text->data(), end, number);
-  if (parsed.ec != std::errc() || parsed.ptr != end)
+  // Before version 20, libc++ has no std::from_chars for it.
+  const std::string terminated(*text);
+  char* end = nullptr;
+  const double number = os::strtod_in_c_locale(terminated.c_str(), &end);
+  if (terminated.empty() || end != terminated.data() + terminated.size())
     refuse(std::string(name) + " must be a number");
   return number;
 }
