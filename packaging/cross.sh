@@ -90,7 +90,8 @@ prepare_macos() {
   conda_prefix macos "$CROSS/openssl" 'openssl=3'
   OPENSSL=$CROSS/openssl
   prepare_zig "aarch64-macos.$MACOS_VERSION" -DCMAKE_SYSTEM_NAME=Darwin \
-    -DCMAKE_SYSTEM_PROCESSOR=arm64 -DCMAKE_INSTALL_NAME_TOOL=true
+    -DCMAKE_SYSTEM_PROCESSOR=arm64 -DCMAKE_INSTALL_NAME_TOOL=true \
+    -DCMAKE_CXX_VISIBILITY_PRESET=hidden
 }
 
 # prepare_platform <platform>: installs its tools, and sets CROSS and CROSS_OPTIONS.
@@ -136,7 +137,7 @@ add_runtime_licences() {
 
 # build_foreign_wheel <platform> <version>: the package without a module, completed and renamed.
 build_foreign_wheel() {
-  local started=$SECONDS tag=cp${2/./} work=$CROSS/wheel tree platform_tag
+  local started=$SECONDS tag=cp${2/./} work=$CROSS/wheel tree platform_tag packed
   say "building for Python $2 on $1"
   rm -rf "$work"
   "$PYTHON" -m pip wheel -q --disable-pip-version-check --no-deps --no-build-isolation \
@@ -150,7 +151,10 @@ build_foreign_wheel() {
     windows) platform_tag=win_amd64 ;;
     macos)
       platform_tag=macosx_${MACOS_VERSION/./_}_arm64
-      cp -L "$OPENSSL"/lib/lib{ssl,crypto}.3.dylib "$tree/dynakv"
+      # As they were packed: the installation writes its path into them, which breaks the signature.
+      packed=$(sed -n 's/.*"extracted_package_dir": *"\([^"]*\)".*/\1/p' \
+        "$OPENSSL"/conda-meta/openssl-*.json)
+      cp -L "$packed"/lib/lib{ssl,crypto}.3.dylib "$tree/dynakv"
       ;;
   esac
   sed -i -e 's/^Root-Is-Purelib:.*/Root-Is-Purelib: false/' \

@@ -67,6 +67,8 @@ def _reporting(action: str, path: Path) -> Iterator[None]:
 def _create(directory: Path) -> None:
     """Create a directory and its parents, durably and for the owner only."""
     if not directory.is_dir():
+        if directory.parent == directory:  # a drive of Windows
+            raise FileNotFoundError(errno.ENOENT, f"{directory} does not exist")
         _create(directory.parent)
         directory.mkdir(mode=0o700, exist_ok=True)
         sync_directory(directory.parent)

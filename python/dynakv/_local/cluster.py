@@ -131,7 +131,8 @@ class LocalCluster(ClusterWaits):
         self._nodes: list[ClusterNode] = []
         self._begin_faults()
         self._template = template = cluster_config(nodes, config, buckets, fields)
-        if data_dir is not None and template.storage != "memory":
+        has_directory = data_dir is not None or (config is not None and config.data_dir)
+        if has_directory and template.storage != "memory":
             require_disks("leave out the directory")
         # Without RocksDB, memory that outlives a node takes the place of its temporary directory.
         self._keeps_stores = (
@@ -222,13 +223,15 @@ class LocalCluster(ClusterWaits):
         """
         patience = as_seconds("timeout", timeout)
         index = len(self._nodes)
-        config = self._template.changed(
-            name=f"n{index}",
-            data_dir=str(self._directory / f"n{index}"),
-            tls=self._certificate_of(f"n{index}"),
-            contact_points=tuple(self._contact_points(None)),
-            **(front_end_addresses(self._template, index) | fields),
-        )
+        own: dict[str, Any] = {
+            "name": f"n{index}",
+            "data_dir": str(self._directory / f"n{index}"),
+            "tls": self._certificate_of(f"n{index}"),
+            "contact_points": tuple(self._contact_points(None)),
+        }
+        if taken := sorted(own.keys() & fields.keys()):
+            raise ArgumentTypeError(f"the cluster chooses a node's {taken[0]}; leave it out")
+        config = self._template.changed(**own | front_end_addresses(self._template, index) | fields)
         node = self._new_node(config)
         node.start()
         self._nodes.append(node)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -28,12 +29,24 @@ if sys.platform == "win32":
             self._kernel = ctypes.WinDLL("kernel32")
             self._kernel.CreateJobObjectW.restype = ctypes.c_void_p
             self._job = ctypes.c_void_p(self._kernel.CreateJobObjectW(None, None))
-            limits = (ctypes.c_uint64 * 18)(0, 0, _KILL_ON_JOB_CLOSE)
-            self._kernel.SetInformationJobObject(
-                self._job, _EXTENDED_LIMITS, limits, ctypes.sizeof(limits)
-            )
-            self.process = subprocess.Popen(words, env=environment)
-            self._kernel.AssignProcessToJobObject(self._job, ctypes.c_void_p(self.process._handle))
+            self._set_limits(_KILL_ON_JOB_CLOSE)
+            program = shutil.which(words[0]) or words[0]  # which also finds .cmd and .bat
+            self.process = subprocess.Popen([program, *words[1:]], env=environment)
+            handle = ctypes.c_void_p(self.process._handle)
+            if not self._kernel.AssignProcessToJobObject(self._job, handle):
+                error = ctypes.WinError()
+                if self.process.poll() is None:  # it could not be stopped later
+                    self.process.kill()
+                    raise error
+
+        def _set_limits(self, flags: int) -> None:
+            limits = (ctypes.c_uint64 * 18)(0, 0, flags)
+            size = ctypes.sizeof(limits)
+            if not self._kernel.SetInformationJobObject(self._job, _EXTENDED_LIMITS, limits, size):
+                raise ctypes.WinError()
+
+        def release(self) -> None:
+            self._set_limits(0)
 
         def send(self, number: int) -> None:
             if number != signal.SIGINT:  # the console has sent that to the command too
@@ -55,6 +68,9 @@ else:
                 env=environment,
                 preexec_fn=prctl and (lambda: prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)),
             )
+
+        def release(self) -> None:
+            """Let the descendants of a command that has exited outlive this process."""
 
         def send(self, number: int) -> None:
             """Send a signal to the command and its descendants."""

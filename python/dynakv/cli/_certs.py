@@ -11,6 +11,7 @@ import typer
 
 from dynakv import _core
 from dynakv._server.certificates import AUTHORITY_DAYS, DAYS, certify, hosts_of, make_authority
+from dynakv._system.machine import shell_command
 from dynakv.cli._errors import reports_errors
 from dynakv.cli._options import Json
 from dynakv.cli._output import print_data, say
@@ -47,8 +48,8 @@ def init(directory: Authority, *, days: Days = AUTHORITY_DAYS, as_json: Json = F
     path = make_authority(directory, days=days)
     if as_json:
         return print_data({"authority": str(path)})
-    say(f"{path}/ca.key signs certificates; do not store it on a machine that runs a node")
-    say(f"next     dynakv certs node {directory} n1 n2 n3")
+    say(f"{path / 'ca.key'} signs certificates; do not store it on a machine that runs a node")
+    say("next     " + shell_command(["dynakv", "certs", "node", str(directory), "n1", "n2", "n3"]))
     return None
 
 

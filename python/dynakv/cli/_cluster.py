@@ -203,6 +203,6 @@ def doctor(
             out.print(f"{state}  {finding.name:<11} ", end="")
             out.print(finding.detail, markup=False)
             if finding.remedy:
-                out.print(f"                  → {finding.remedy}", markup=False)
+                out.print(f"                  -> {finding.remedy}", markup=False)
     if any(finding.state == "fail" for finding in findings):
         raise typer.Exit(FAILED)

@@ -132,6 +132,7 @@ def _run(command: list[str], handle: dynakv.Lock, ttl: float, extended_at: float
                 raise dynakv.LockLost(
                     f"the command was terminated, because the lock could not be extended: {error}"
                 ) from None
+    started.release()
     return child.returncode if child.returncode >= 0 else _SIGNALLED - child.returncode
 
 

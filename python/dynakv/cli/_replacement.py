@@ -74,7 +74,10 @@ def replacing(file: str, *, resume: bool) -> Iterator[IO[bytes]]:
             stream.flush()
             os.fsync(stream.fileno())
             stream.close()
-            partial.replace(target)
+            try:
+                partial.replace(target)
+            except PermissionError as error:  # as on Windows, while another program has it open
+                raise OSError(error.errno, f"{error.strerror}; is it in use?", file) from error
         except BaseException:
             with suppress(OSError):
                 stream.close()

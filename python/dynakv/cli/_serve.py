@@ -12,6 +12,7 @@ from typing import Annotated, Literal
 import typer
 
 import dynakv
+from dynakv._common.build import require_disks
 from dynakv._server.allocator import release_large_blocks
 from dynakv._server.formation import form_cluster, join_other_shards, rejoin_former_cluster
 from dynakv._server.memory_limits import check_machine_has, memory_warning
@@ -309,6 +310,8 @@ def serve(
         "anti_entropy": False if no_anti_entropy else None,
         "accept_backup": accept_backup or None,
     }
+    if config is None and given["storage"] != "memory":
+        require_disks("pass --storage memory")
     settings = node_config(config, given)
     explicit = explicit_settings(config, given)
     configs = [settings] if settings.shards is None else settings.for_shards()

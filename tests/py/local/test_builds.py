@@ -50,6 +50,8 @@ def test_without_rocksdb_a_wiped_node_is_empty(without_rocksdb):
 
 def test_without_rocksdb_an_added_node_keeps_its_data_too(without_rocksdb):
     with dynakv.LocalCluster(1) as cluster:
+        with pytest.raises(dynakv.ArgumentTypeError, match="chooses a node's data_dir"):
+            cluster.add_node(data_dir="elsewhere")
         added = cluster.add_node()
         before = cluster.nodes[added].member.id
         cluster.kill(added)
@@ -61,6 +63,7 @@ def test_without_rocksdb_an_added_node_keeps_its_data_too(without_rocksdb):
     ("call", "remedy"),
     [
         (lambda path: dynakv.LocalCluster(1, data_dir=path), "leave out the directory"),
+        (lambda path: dynakv.LocalCluster(3, config=dynakv.NodeConfig(data_dir=path)), "leave out"),
         (lambda path: dynakv.LocalCluster(1, storage="rocksdb"), 'use storage="memory"'),
         (lambda path: dynakv.LocalCluster(1, mode="process"), 'use mode="thread"'),
         (lambda path: dynakv.Node(dynakv.NodeConfig(data_dir=path)).start(), "in containers"),
@@ -77,6 +80,10 @@ def test_without_rocksdb_a_data_directory_cannot_be_read(without_rocksdb, tmp_pa
     for read in (dynakv.verify, kv.admin.restore):
         with pytest.raises(dynakv.UnsupportedError, match="on Linux"):
             read([tmp_path])
+
+
+def test_without_rocksdb_serve_names_its_own_option(without_rocksdb, run_cli):
+    assert "pass --storage memory" in run_cli("serve", exits=2).stderr
 
 
 def test_doctor_lists_what_the_build_has(without_rocksdb, run_cli):
@@ -223,3 +230,20 @@ def test_a_command_is_stopped_with_its_descendants(monkeypatch, lists_with_ps):
             with suppress(ConnectionResetError):
                 assert grandchild.recv(1) == b""
     assert command.process.returncode in (-signal.SIGTERM, 128 + signal.SIGTERM)
+
+
+only_on_windows = pytest.mark.skipif(sys.platform != "win32", reason="not permitted off Windows")
+
+
+@only_on_windows
+def test_a_backup_to_a_missing_drive_is_refused(kv):
+    drive = next(f"{letter}:\\" for letter in "QRSTUV" if not os.path.exists(f"{letter}:\\"))
+    with pytest.raises(dynakv.StorageError, match="does not exist"):
+        kv.admin.backup_to(drive + "backups")
+
+
+@only_on_windows
+def test_a_batch_file_is_found_without_its_extension(tmp_path, monkeypatch):
+    (tmp_path / "seven.cmd").write_text("@exit 7")
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    assert commands.Command(["seven"], os.environ).process.wait(60) == 7

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "dynakv/adapters/system/os.h"
+
 namespace dynakv {
 
 void AsioDial::cancel() {
@@ -13,7 +15,13 @@ void AsioDial::cancel() {
 void AsioDial::try_next() {
   if (!handler_ || tried_count_ == endpoints_.size()) return;
   const auto attempt = attempts_.emplace(attempts_.end(), timer_.get_executor());
-  attempt->async_connect(endpoints_[tried_count_++],
+  const auto& endpoint = endpoints_[tried_count_++];
+  asio::error_code failure;  // async_connect() then opens it again, and reports that
+  attempt->open(endpoint.protocol(), failure);
+  if (!failure && endpoint.address().is_loopback()) {
+    os::connect_without_retries(attempt->native_handle());
+  }
+  attempt->async_connect(endpoint,
                          [self = shared_from_this(), attempt](const asio::error_code& error) {
                            if (self->handler_) self->end_attempt(attempt, error);
                          });

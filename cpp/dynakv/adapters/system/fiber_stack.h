@@ -8,7 +8,7 @@ namespace dynakv {
 
 class FiberStack {
  public:
-  /// As much as a thread has. Only the pages that are used take memory.
+  /// As much as a thread has. Except on macOS, only the pages that are used take memory.
   static constexpr std::size_t kBytes = std::size_t{8} << 20;
 
   /// The first enter() calls `run`, which must not return. Null if the system refuses the stack.

@@ -32,7 +32,9 @@ class UserContextStack final : public FiberStack {
     own_.stack_bytes = kBytes;
     if (__tsan_create_fiber != nullptr) own_.tsan = __tsan_create_fiber(0);
     getcontext(&own_.context);
-    own_.context.uc_stack = {.ss_sp = stack, .ss_size = kBytes};
+    // Without the guard pages, because macOS clears the whole stack.
+    own_.context.uc_stack = {.ss_sp = static_cast<char*>(stack) + kFiberGuardBytes,
+                             .ss_size = kBytes - kFiberGuardBytes};
     makecontext(&own_.context, begin, 0);
     // ASan would otherwise clear its shadow of the whole stack at each switch.
     if (__sanitizer_start_switch_fiber != nullptr) own_.context.uc_stack = {};

@@ -98,6 +98,8 @@ void time_out_sends(Socket socket, int seconds);
 std::size_t unacknowledged_bytes(Socket socket);
 /// The socket counts as writable only while the system holds fewer unsent bytes.
 void limit_unsent_bytes(Socket socket, int bytes);
+/// Makes a connection to a closed port of this machine fail at once. Windows would retry for 2 s.
+void connect_without_retries(Socket socket);
 /// Lets a listener bind a port at which connections have just ended, but not one that is in use.
 void allow_rebinding(Socket listener);
 /// Frees the port even if a forked child has a copy of the socket.

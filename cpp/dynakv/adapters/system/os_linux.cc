@@ -56,6 +56,8 @@ void advise_huge_pages(void* block, std::size_t size) {
   (void)::madvise(block, size - size % kPageBytes, MADV_HUGEPAGE);
 }
 
+std::size_t descriptor_limit() { return static_cast<std::size_t>(::getdtablesize()); }
+
 FileStamp file_stamp(const std::string& path) {
   struct stat found {};
   if (::stat(path.c_str(), &found) != 0) return {};

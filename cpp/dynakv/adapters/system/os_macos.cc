@@ -4,9 +4,12 @@
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <sys/stat.h>
+#include <sys/sysctl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <limits>
 #include <system_error>
 
 #include "dynakv/adapters/system/os_posix.h"
@@ -28,6 +31,16 @@ void name_thread(const std::string& name) { pthread_setname_np(name.c_str()); }
 void skip_static_destructors() {}
 
 void advise_huge_pages(void* /*block*/, std::size_t /*size*/) {}
+
+// The soft limit can be higher than what the kernel allows.
+std::size_t descriptor_limit() {
+  int allowed = std::numeric_limits<int>::max();
+  std::size_t size = sizeof(allowed);
+  (void)::sysctlbyname("kern.maxfilesperproc", &allowed, &size, nullptr, 0);
+  rlimit limit{.rlim_cur = RLIM_INFINITY};
+  (void)::getrlimit(RLIMIT_NOFILE, &limit);
+  return std::min(limit.rlim_cur, static_cast<rlim_t>(allowed));
+}
 
 FileStamp file_stamp(const std::string& path) {
   struct stat found {};

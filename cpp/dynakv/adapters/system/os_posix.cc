@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
-#include <limits>
 #include <new>
 
 #include "dynakv/base/check.h"
@@ -39,12 +38,6 @@ std::uint64_t random_seed() {
 
 void call_at_forks(void (*before)(), void (*in_parent)(), void (*in_child)()) {
   if (pthread_atfork(before, in_parent, in_child) != 0) throw std::bad_alloc();
-}
-
-std::size_t descriptor_limit() {
-  constexpr auto kHighest = static_cast<rlim_t>(std::numeric_limits<int>::max());
-  rlimit limit{};
-  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? std::min(limit.rlim_cur, kHighest) : kHighest;
 }
 
 void raise_descriptor_limit() {
@@ -106,6 +99,8 @@ void WakeSignal::clear() const {
 void limit_unsent_bytes(Socket socket, int bytes) {
   set_number(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes);
 }
+
+void connect_without_retries(Socket /*socket*/) {}
 
 void allow_rebinding(Socket listener) { set_number(listener, SOL_SOCKET, SO_REUSEADDR, 1); }
 

@@ -3,6 +3,7 @@
 // clang-format off
 #include <winsock2.h>
 #include <ws2tcpip.h>
+#include <mstcpip.h>
 #include <psapi.h>
 // clang-format on
 #include <io.h>
@@ -126,6 +127,14 @@ void time_out_sends(Socket socket, int seconds) {
 std::size_t unacknowledged_bytes(Socket /*socket*/) { return 0; }
 
 void limit_unsent_bytes(Socket /*socket*/, int /*bytes*/) {}
+
+void connect_without_retries(Socket socket) {
+  TCP_INITIAL_RTO_PARAMETERS once{TCP_INITIAL_RTO_UNSPECIFIED_RTT,
+                                  TCP_INITIAL_RTO_NO_SYN_RETRANSMISSIONS};
+  DWORD ignored = 0;
+  (void)::WSAIoctl(socket, SIO_TCP_INITIAL_RTO, &once, sizeof(once), nullptr, 0, &ignored, nullptr,
+                   nullptr);
+}
 
 // That is the default here, and SO_REUSEADDR would let two listeners share a port.
 void allow_rebinding(Socket /*listener*/) {}
