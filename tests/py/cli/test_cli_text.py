@@ -148,6 +148,7 @@ def test_help_shows_no_type_after_flags(run_cli, words):
     assert "bool" not in shown.lower()
 
 
+@pytest.mark.durable
 def test_top_counts_syncs_only_where_nodes_report_them():
     with dynakv.LocalCluster(1) as own, own.client() as kv:
         before = kv.admin.status()

@@ -17,7 +17,7 @@ import dynakv
 import numpy as np
 import pytest
 
-HALF = os.fsdecode(b"caf\xe9.txt")  # as os.listdir gives it: "caf\udce9.txt"
+HALF = "caf\udce9.txt"  # as os.listdir gives a name that is not UTF-8
 
 Use = Callable[[dynakv.Client], object]
 

@@ -224,7 +224,7 @@ def config(path: Path, name: str = "solo", **fields: object) -> dynakv.NodeConfi
 
 def test_port_in_use(cluster: dynakv.LocalCluster, tmp_path: Path) -> None:
     taken = cluster.addresses[0]
-    with pytest.raises(dynakv.ConfigError, match="in use") as caught:
+    with pytest.raises(dynakv.ConfigError, match="uses the port") as caught:
         dynakv.Node(config(tmp_path, listen=taken, storage="memory")).start()
     assert taken in str(caught.value)
 
