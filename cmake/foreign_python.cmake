@@ -14,10 +14,7 @@ function(dynakv_add_foreign_module name)
   add_library(${name} MODULE)
   set_target_properties(${name} PROPERTIES PREFIX "" SUFFIX ${DYNAKV_MODULE_SUFFIX})
   target_link_libraries(${name} PRIVATE ${DYNAKV_PYTHON_LIBRARY})
-  if(APPLE)
-    # Otherwise the loader merges our Asio with that of another module.
-    target_compile_definitions(dynakv_sockets PRIVATE ASIO_DISABLE_VISIBILITY)
-    # The interpreter supplies its symbols, and OpenSSL lies beside the module.
+  if(APPLE)  # the interpreter supplies its symbols, and OpenSSL lies beside the module
     target_link_options(${name} PRIVATE LINKER:-undefined,dynamic_lookup LINKER:-rpath,@loader_path)
   endif()
 endfunction()

@@ -59,6 +59,9 @@ function(dynakv_add_sockets)
                                       ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/beast/*.cc
                                       ${PROJECT_SOURCE_DIR}/cpp/dynakv/adapters/openssl/*.cc)
   dynakv_add_layer_library(sockets SOURCES ${sources} ${ARGN})
+  if(APPLE)  # or the loader merges our Asio with that of another module
+    target_compile_definitions(dynakv_sockets PRIVATE ASIO_DISABLE_VISIBILITY)
+  endif()
 endfunction()
 
 # dynakv_add_system([USES <layer>...] [THIRD_PARTY <target>...])

@@ -36,6 +36,12 @@ def output_of(script, *arguments, python=FOREIGN):
     return output
 
 
+def read_object(process):
+    """Read an indented JSON object."""
+    lines = iter(lambda: process.stdout.readline().rstrip() or pytest.fail("it has ended"), "}")
+    return json.loads("".join([*lines, "}"]))
+
+
 @pytest.fixture(scope="module")
 def foreign_disks():
     if output_of("import dynakv; print(dynakv._core.has_rocksdb)").strip() != "True":
@@ -157,8 +163,7 @@ def test_ctrl_c_ends_a_request_and_the_client_goes_on(kind):
 
 def test_up_serves_until_ctrl_c():
     with running("-m", "dynakv", "up", "--json") as up:
-        lines = iter(lambda: up.stdout.readline().rstrip() or pytest.fail("it has ended"), "}")
-        said = json.loads("".join([*lines, "}"]))
+        said = read_object(up)
         with dynakv.connect(said["nodes"][0]["address"], timeout=60) as client:
             assert len(client.put("key", b"value", w="all").acked) == 3
         up.send_signal(signal.SIGINT)
@@ -196,12 +201,14 @@ def test_a_cluster_has_nodes_of_both_platforms(foreign_disks, tmp_path):
         kv = cluster.client(timeout=60)
         values = {f"key{number}": os.urandom(number * 7) for number in range(300)}
         kv.put_many(values)
-        serve = ["-m", "dynakv", "serve", "--json", "--name", "foreign", "--dir", tmp_path]
+        serve = ["-m", "dynakv", "serve", "--json", "--log-level=error", "--name=foreign"]
+        serve += ["--data-dir", tmp_path]
         serve += ["--listen", "127.0.0.1:0", "--contact", cluster.addresses[0]]
         with running(*serve) as node:
-            address = json.loads(node.stdout.readline())["address"]
+            address = read_object(node)["address"]
             cluster.wait_until(
-                lambda: "foreign" in {s.name for s in kv.admin.status()}, timeout=120
+                lambda: all("foreign" in {p.name for p in s.peers} for s in kv.admin.status()),
+                timeout=120,
             )
             kv.admin.commit(kv.admin.plan(join=["foreign"]))
             cluster.wait_until(
