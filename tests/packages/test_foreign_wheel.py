@@ -211,10 +211,8 @@ def test_a_cluster_has_nodes_of_both_platforms(foreign_disks, tmp_path):
                 timeout=120,
             )
             kv.admin.commit(kv.admin.plan(join=["foreign"]))
-            cluster.wait_until(
-                lambda: kv.layout.stage == "stable" and len(kv.layout.members) == 3, timeout=300
-            )
-            assert kv.layout.slots_owned()["foreign"] > 0
+            cluster.wait_until("rebalanced", timeout=300)
+            assert cluster.layout().slots_owned()["foreign"] > 0
             cluster.kill(0)
             with dynakv.connect(address, prefer="foreign", timeout=60) as through:
                 assert {key: through.get(key).value for key in values} == values
