@@ -22,7 +22,9 @@ std::size_t LoadShares::add_request(const Origin& request, std::uint64_t bucket_
   const auto user = users_.find(request.node);
   const Account account{user != users_.end() ? user->second : std::uint16_t{0},
                         static_cast<std::uint16_t>(bucket_hash % kCounterCount),
-                        static_cast<std::uint16_t>(request.node.low % kCounterCount)};
+                        static_cast<std::uint16_t>(request.node.low % kCounterCount),
+                        static_cast<std::uint16_t>(
+                            hash64_of_pair(request.node.low, request.node.high) % kCounterCount)};
   recent_[fingerprint_of(request) % kCounterCount] = {fingerprint_of(request), account, cost};
   return add(account, cost);
 }
@@ -44,14 +46,14 @@ void LoadShares::refund(const Origin& request) {
 
 std::size_t LoadShares::add(const Account& account, std::uint32_t cost) {
   constexpr std::uint64_t kHalf = 50;
-  std::uint64_t modesty = 0;
+  std::array<std::uint64_t, 4> modesty{};
   for (std::size_t i = 0; i < account.size(); ++i) {
     Costs& costs = costs_[i];
     const std::uint32_t own = costs.counters[account[i]] += cost;
     costs.highest = std::max({costs.highest, own, 1U});
-    modesty += kHalf - std::min(kHalf, std::uint64_t{own} * 100 / costs.highest);
+    modesty[i] = kHalf - std::min(kHalf, std::uint64_t{own} * 100 / costs.highest);
   }
-  return static_cast<std::size_t>(modesty);
+  return static_cast<std::size_t>(modesty[0] + modesty[1] + std::max(modesty[2], modesty[3]));
 }
 
 void LoadShares::decay(std::int64_t times) {

@@ -1,7 +1,8 @@
 // Who causes a node's load: the recent cost of requests by user, by bucket and by client.
 //
 // Names share a fixed number of counters by their hashes, so memory and time are bounded. A
-// collision makes a modest sender look costly in one of the three respects only.
+// collision makes a modest sender look costly in one of the three respects only. Clients may differ
+// in no other respect, so each has two counters, of which the lower one counts.
 #pragma once
 
 #include <array>
@@ -41,8 +42,8 @@ class LoadShares {
 
  private:
   static constexpr std::size_t kCounterCount = 512;
-  /// A counter for each respect.
-  using Account = std::array<std::uint16_t, 3>;
+  /// The counters of a user, a bucket and a client.
+  using Account = std::array<std::uint16_t, 4>;
   struct Costs {
     std::array<std::uint32_t, kCounterCount> counters{};
     std::uint32_t highest = 0;
@@ -56,7 +57,7 @@ class LoadShares {
   std::size_t add(const Account& account, std::uint32_t cost);
 
   std::map<NodeId, std::uint16_t> users_;
-  std::array<Costs, 3> costs_;
+  std::array<Costs, 4> costs_;
   std::array<Recent, kCounterCount> recent_;
 };
 

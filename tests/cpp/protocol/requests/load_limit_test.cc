@@ -131,6 +131,13 @@ TEST_F(FairShares, AModestBucketOrClientPassesALimit) {
   EXPECT_FALSE(passes(kModest));
 }
 
+TEST_F(FairShares, AClientIsModestAlthoughItSharesACounterWithACostlyOne) {
+  send(kNoisy, 100);
+  Origin neighbour = kNoisy.origin;
+  neighbour.node.low += 1U << 20;
+  EXPECT_TRUE(passes({neighbour, "noisy"}));
+}
+
 TEST_F(FairShares, RequestsThatWaitKeepTheirCost) {
   limit.note_admitted(full.requests);
   send(kNoisy, 100);
