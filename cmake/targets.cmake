@@ -9,7 +9,7 @@
 #   cpp/tools/<x>.cc                 program dynakv_<x>
 #   cpp/bench/*.cc                   program dynakv_bench; needs one *_main.cc
 #   cpp/socket_load/socket_load.cc   program dynakv_socket_load
-#   cpp/dynakv/bindings/*.cc         Python module dynakv._core (only with DYNAKV_PYTHON)
+#   cpp/dynakv/bindings/**/*.cc      Python module dynakv._core (only with DYNAKV_PYTHON)
 #   tests/cpp/<folder>/**/*.cc       one GoogleTest program dynakv_<folder>_tests per folder
 #
 # Programs land in <build>/bin.
@@ -214,7 +214,7 @@ function(dynakv_add_tests)
 endfunction()
 
 function(dynakv_add_python_module)
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/bindings/*.cc)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/dynakv/bindings/*.cc)
   dynakv_omit_rocksdb(sources)
   # Unlike the module, a library need not wait until Ninja has started the layers that it uses.
   add_library(dynakv_bindings OBJECT)

@@ -33,7 +33,8 @@ dynakv_unit(admin COLD "node/disk/(backup|last_backup|restore|store)" "node/http
 dynakv_unit(loops HOT node/net/ node/server/ node/client/)
 dynakv_unit(api HOT node/api/)
 dynakv_unit(resp HOT node/resp/)
-dynakv_unit(calls HOT "bindings/(bind_(batch|client|errors|results)|client_|explain_|results)")
+dynakv_unit(calls HOT
+            "bindings/[a-z]+/(bind_(batch|client|errors|results)|client_|explain_|results)")
 dynakv_unit(tools COLD bindings/)
 dynakv_unit(rest HOT ".")
 

@@ -6,15 +6,15 @@
 
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/context_scope.h"
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/get_reply.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
-#include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/client/context_scope.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/multi_get_messages.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
 #include "dynakv/protocol/messages/request_id.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
 #include "bench/measure.h"
 
 namespace dynakv::bench {

@@ -8,7 +8,7 @@
 
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/protocol/core/node_core.h"
-#include "dynakv/protocol/messages/request_head.h"
+#include "dynakv/protocol/messages/client/request_head.h"
 
 namespace dynakv::bench {
 

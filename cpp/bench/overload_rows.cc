@@ -14,7 +14,7 @@
 #include "bench/replicas.h"
 #include "bench/rows.h"
 
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 namespace dynakv::bench {
 namespace {

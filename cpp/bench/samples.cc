@@ -1,7 +1,7 @@
 #include "bench/samples.h"
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "bench/measure.h"
 
 namespace dynakv::bench {

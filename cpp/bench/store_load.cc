@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 namespace dynakv::bench {
 namespace {

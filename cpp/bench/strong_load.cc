@@ -13,7 +13,7 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/strong/record.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 namespace dynakv::bench {
 namespace {

@@ -147,7 +147,7 @@ LIMITS = {
               "Fewer if contexts are long. A put of a forgotten key adds a sibling."),
         Limit("Keys in a page of a scan", count, "_data/requests.py", "PART"),
         Limit("Items in a page of a range", count, "_data/ranges.py", "PAGE_SIZE_MAX"),
-        Limit("Events in an `explain` record", count, "protocol/messages/explain.h",
+        Limit("Events in an `explain` record", count, "protocol/messages/client/explain.h",
               "kEventCountMax"),
     ],
     "Nodes": [
@@ -310,13 +310,13 @@ LIMITS = {
               "protocol/client/watch_table.h", "kWatchBackoffMax", "Or `every`, if it is longer."),
     ],
     "Files and tools": [
-        Limit("Backup name", size, "protocol/messages/backup_messages.h", "kBackupNameBytesMax",
-              "Letters, digits, `.`, `-` and `_`; no leading dot."),
+        Limit("Backup name", size, "protocol/messages/admin/backup_messages.h",
+              "kBackupNameBytesMax", "Letters, digits, `.`, `-` and `_`; no leading dot."),
         Limit("Path of a backup", size, _OPTIONS, "kPathBytesMax"),
         Limit("Configuration file", size, "_server/config_file.py", "_FILE_BYTES_MAX"),
         Limit("Lines searched for the header of an imported table", count, "_import/table_input.py",
               "_TITLE_LINES_MAX"),
-        Limit("Nodes of a `Simulation`", count, "bindings/bind_sim.cc", "kNodeCountMax"),
+        Limit("Nodes of a `Simulation`", count, "bindings/sim/bind_sim.cc", "kNodeCountMax"),
     ],
 }
 # fmt: on

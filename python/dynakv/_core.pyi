@@ -62,7 +62,7 @@ class StatusFields(TypedDict):
     settings: NotRequired[dict[bytes, bytes]]
     holding: NotRequired[HoldingFields]
     report: NotRequired[ReportFields]
-    # Databases and hot keys, as in protocol/messages/node_activity.h.
+    # Databases and hot keys, as in protocol/messages/admin/node_activity.h.
     activity: NotRequired[
         tuple[list[tuple[bytes, tuple[int, ...], int, bool]], list[tuple[bytes, bytes, int]]]
     ]

@@ -9,7 +9,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/node/frontend/data_service.h"
 #include "dynakv/node/server/frontends.h"
-#include "dynakv/protocol/messages/peer_call_messages.h"
+#include "dynakv/protocol/messages/replication/peer_call_messages.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv::frontend_sim {

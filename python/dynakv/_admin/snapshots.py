@@ -12,7 +12,7 @@ from dynakv._common.exceptions import AuthError, ConfigError, DynakvError, NoNod
 from dynakv._core import Member
 from dynakv._data.requests import Connection
 
-_NAME_BYTES_MAX = 100  # kBackupNameBytesMax in protocol/messages/backup_messages.h
+_NAME_BYTES_MAX = 100  # kBackupNameBytesMax in protocol/messages/admin/backup_messages.h
 _PROBE_TIMEOUT_S = 1.0
 _PROBE_INTERVAL_S = 0.5
 _POLL_S = 0.01

@@ -45,8 +45,8 @@ E = TypeVar("E", bound=DynakvError)
 # Many keys go out in parts: results of the first are made while the others are on their way.
 PART = 256
 
-PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # see protocol/messages/write_kind.h
-OPTIONAL_IF_CONTEXT, READ_IF_ABSENT = 4, 5  # see bindings/bind_client.cc
+PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # see protocol/messages/client/write_kind.h
+OPTIONAL_IF_CONTEXT, READ_IF_ABSENT = 4, 5  # see bindings/client/bind_client.cc
 
 
 # By default an update makes at least so many attempts, and goes on until its timeout.

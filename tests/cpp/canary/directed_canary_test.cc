@@ -7,9 +7,9 @@
 #include "dynakv/domain/canary.h"
 #include "dynakv/domain/object/object.h"
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/handshake.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/handshake.h"
 #include "tests/cpp/support/check_guard.h"
 #include "tests/cpp/support/core_cluster.h"
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/reaping.h"
 
 namespace dynakv {

@@ -6,10 +6,10 @@
 
 #include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/tree_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
+#include "dynakv/protocol/messages/repair/tree_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/layout_changes.h"
 
 namespace dynakv {

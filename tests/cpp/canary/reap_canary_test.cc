@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/reap_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/repair/reap_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/reaping.h"
 
 namespace dynakv {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv {

@@ -19,7 +19,7 @@
 #include "dynakv/node/resp/connection/resp_parser.h"
 #include "dynakv/node/resp/connection/resp_writer.h"
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/fuzz/http_connection_target.h"

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "dynakv/adapters/wire/wire_codec.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
-#include "dynakv/protocol/messages/tree_messages.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
+#include "dynakv/protocol/messages/repair/tree_messages.h"
 #include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/oracle/cluster_probe.h"
 #include "dynakv/sim/run/scenario.h"
 

@@ -8,7 +8,7 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/object/typed_value.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/cluster/simulation.h"
 #include "dynakv/sim/linearizability/linearizability.h"
 #include "dynakv/sim/linearizability/models.h"

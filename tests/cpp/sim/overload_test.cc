@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv::testing {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/cluster/simulation.h"
 #include "dynakv/sim/run/many_nodes.h"
 #include "dynakv/sim/run/run.h"

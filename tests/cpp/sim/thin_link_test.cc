@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
 #include "tests/cpp/support/seeds.h"
 
 namespace dynakv {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "dynakv/node/resp/execution/interpreter.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "sim_run/frontends/redis_connection.h"
 
 namespace dynakv {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "dynakv/protocol/core/node_core.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
 #include "dynakv/protocol/messages/request_id.h"
 
 namespace dynakv::testing {

@@ -13,7 +13,7 @@
 #include "dynakv/protocol/identity/past_check.h"
 #include "dynakv/protocol/membership/cluster_formation.h"
 #include "dynakv/protocol/membership/contacts.h"
-#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 
 namespace dynakv::testing {
 

@@ -5,7 +5,7 @@
 
 #include "tests/cpp/support/core_cluster.h"
 
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 namespace dynakv::testing {
 

@@ -14,7 +14,7 @@
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/domain/strong/transaction.h"
 #include "dynakv/protocol/containers/key_table.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 

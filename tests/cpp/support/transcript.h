@@ -19,10 +19,10 @@
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/core/node_core.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/stand_in.h"
-#include "dynakv/protocol/messages/write_request.h"
-#include "dynakv/protocol/requests/read_phase.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/stand_in.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/requests/reads/read_phase.h"
 #include "dynakv/protocol/routing/route.h"
 
 namespace dynakv::testing {

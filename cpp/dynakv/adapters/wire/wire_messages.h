@@ -12,8 +12,8 @@
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/messages/admin/peer_state.h"
 #include "dynakv/protocol/messages/message_fields.h"
-#include "dynakv/protocol/messages/peer_state.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {

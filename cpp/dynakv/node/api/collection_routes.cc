@@ -13,8 +13,8 @@
 #include "dynakv/node/api/documents.h"
 #include "dynakv/node/api/paging.h"
 #include "dynakv/node/api/routes.h"
-#include "dynakv/protocol/messages/item_range_messages.h"
-#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/client/item_range_messages.h"
+#include "dynakv/protocol/messages/client/scan_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv::api {

@@ -10,7 +10,7 @@
 #include "dynakv/node/api/documents.h"
 #include "dynakv/node/api/entity_tags.h"
 #include "dynakv/node/api/routes.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv::api {

@@ -11,7 +11,7 @@
 #include "dynakv/node/api/entity_tags.h"
 #include "dynakv/node/api/problem.h"
 #include "dynakv/node/api/routes.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 namespace dynakv::api {
 namespace {

@@ -6,8 +6,8 @@
 #include "dynakv/node/api/documents.h"
 #include "dynakv/node/api/entity_tags.h"
 #include "dynakv/node/api/routes.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/requests/typed_write.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/requests/writes/typed_write.h"
 
 namespace dynakv::api {
 namespace {

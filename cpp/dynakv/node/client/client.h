@@ -26,7 +26,7 @@
 #include "dynakv/node/client/client_events.h"
 #include "dynakv/protocol/client/client_session.h"
 #include "dynakv/protocol/client/watch_table.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 
 namespace dynakv {
 

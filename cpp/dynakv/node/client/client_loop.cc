@@ -9,8 +9,8 @@
 #include "dynakv/base/prefetch.h"
 #include "dynakv/node/net/reported_settings.h"
 #include "dynakv/protocol/client/gather_gets.h"
-#include "dynakv/protocol/messages/status_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

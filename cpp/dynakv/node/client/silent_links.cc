@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/protocol/membership/node_health.h"
-#include "dynakv/protocol/messages/health_messages.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
 
 namespace dynakv {
 namespace {

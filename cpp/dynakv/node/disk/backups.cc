@@ -9,7 +9,7 @@
 
 #include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/node/support/node_options.h"
-#include "dynakv/protocol/messages/backup_messages.h"
+#include "dynakv/protocol/messages/admin/backup_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

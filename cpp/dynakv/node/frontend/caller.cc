@@ -7,8 +7,8 @@
 #include "dynakv/domain/object/item_key.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
-#include "dynakv/protocol/messages/scan_messages.h"
-#include "dynakv/protocol/requests/typed_write.h"
+#include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/requests/writes/typed_write.h"
 
 namespace dynakv {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "dynakv/node/canary.h"
 #include "dynakv/protocol/client/gather_gets.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

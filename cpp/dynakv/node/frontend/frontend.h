@@ -15,7 +15,7 @@
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
 #include "dynakv/node/support/node_options.h"
-#include "dynakv/protocol/messages/node_settings.h"
+#include "dynakv/protocol/messages/admin/node_settings.h"
 
 namespace dynakv {
 

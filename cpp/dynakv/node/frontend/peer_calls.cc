@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <exception>
 
-#include "dynakv/protocol/messages/peer_call_messages.h"
+#include "dynakv/protocol/messages/replication/peer_call_messages.h"
 
 namespace dynakv {
 

@@ -13,7 +13,7 @@
 #include "dynakv/node/observe/metrics.h"
 #include "dynakv/node/support/json_text.h"
 #include "dynakv/node/support/percent_encoding.h"
-#include "dynakv/protocol/messages/peer_state.h"
+#include "dynakv/protocol/messages/admin/peer_state.h"
 #include "dynakv/protocol/messages/rights.h"
 
 namespace dynakv {

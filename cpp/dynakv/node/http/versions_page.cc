@@ -8,8 +8,8 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/node/http/json_page.h"
 #include "dynakv/node/support/json_text.h"
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
 
 namespace dynakv {
 namespace {

@@ -5,7 +5,7 @@
 #include "dynakv/adapters/openssl/openssl_tls.h"
 #include "dynakv/node/net/node_certificate.h"
 #include "dynakv/node/net/older_peers.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 
 namespace dynakv {
 namespace {

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/get_reply.h"
-#include "dynakv/protocol/messages/multi_put_messages.h"
-#include "dynakv/protocol/requests/admission.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/replication/multi_put_messages.h"
+#include "dynakv/protocol/requests/admission/admission.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/protocol/messages/envelope.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 
 namespace dynakv {
 

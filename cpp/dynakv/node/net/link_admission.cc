@@ -5,7 +5,7 @@
 
 #include "dynakv/adapters/openssl/openssl_digest.h"
 #include "dynakv/node/net/node_certificate.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 
 namespace dynakv {
 

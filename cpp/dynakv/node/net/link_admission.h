@@ -10,7 +10,7 @@
 #include "dynakv/adapters/asio/asio_transport.h"
 #include "dynakv/base/timer_queue.h"
 #include "dynakv/node/net/connection_problems.h"
-#include "dynakv/protocol/messages/handshake.h"
+#include "dynakv/protocol/messages/membership/handshake.h"
 #include "dynakv/protocol/messages/rights.h"
 
 namespace dynakv {

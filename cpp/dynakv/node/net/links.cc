@@ -7,10 +7,10 @@
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/protocol/machine/effect_queue.h"
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/health_messages.h"
-#include "dynakv/protocol/messages/strong_messages.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
+#include "dynakv/protocol/messages/replication/strong_messages.h"
 
 namespace dynakv {
 namespace {

@@ -38,8 +38,8 @@
 #include "dynakv/node/net/peer_table.h"
 #include "dynakv/node/net/upload_turns.h"
 #include "dynakv/node/support/link_faults.h"
-#include "dynakv/protocol/messages/handshake.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/handshake.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "dynakv/protocol/messages/rights.h"
 
 namespace dynakv {

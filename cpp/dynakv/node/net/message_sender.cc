@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "dynakv/node/net/older_peers.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/write_batch.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
+#include "dynakv/protocol/messages/replication/write_batch.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

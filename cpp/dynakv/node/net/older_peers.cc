@@ -6,9 +6,9 @@
 
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/node/net/links.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
+#include "dynakv/protocol/messages/replication/strong_messages.h"
 #include "dynakv/protocol/messages/rights.h"
-#include "dynakv/protocol/messages/strong_messages.h"
 
 namespace dynakv {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "dynakv/base/shell_word.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 
 namespace dynakv {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/node/support/node_options.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/node_settings.h"
+#include "dynakv/protocol/messages/admin/node_settings.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 
 namespace dynakv {
 

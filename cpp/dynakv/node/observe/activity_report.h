@@ -5,8 +5,8 @@
 
 #include "dynakv/node/observe/hot_keys.h"
 #include "dynakv/protocol/core/node_core.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/rights.h"
-#include "dynakv/protocol/messages/status_messages.h"
 
 namespace dynakv {
 

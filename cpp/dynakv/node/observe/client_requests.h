@@ -5,13 +5,13 @@
 
 #include "dynakv/protocol/core/node_core.h"
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/get_reply.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/item_range_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/scan_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/item_range_messages.h"
+#include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 namespace dynakv {
 

@@ -12,7 +12,7 @@
 #include "dynakv/node/support/log.h"
 #include "dynakv/node/support/node_options.h"
 #include "dynakv/protocol/core/step_runner.h"
-#include "dynakv/protocol/messages/peer_status.h"
+#include "dynakv/protocol/messages/admin/peer_status.h"
 
 namespace dynakv {
 

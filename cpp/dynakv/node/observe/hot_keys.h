@@ -14,7 +14,7 @@
 
 #include "dynakv/base/random.h"
 #include "dynakv/base/time.h"
-#include "dynakv/protocol/messages/node_activity.h"
+#include "dynakv/protocol/messages/admin/node_activity.h"
 
 namespace dynakv {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "dynakv/domain/layout/layout.h"
-#include "dynakv/protocol/messages/peer_state.h"
+#include "dynakv/protocol/messages/admin/peer_state.h"
 #include "dynakv/protocol/strong/catch_up/database_replicas.h"
 
 namespace dynakv {

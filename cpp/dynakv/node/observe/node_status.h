@@ -9,8 +9,8 @@
 
 #include "dynakv/base/types.h"
 #include "dynakv/domain/bucket/bucket_counts.h"
-#include "dynakv/protocol/messages/node_activity.h"
-#include "dynakv/protocol/messages/peer_status.h"
+#include "dynakv/protocol/messages/admin/node_activity.h"
+#include "dynakv/protocol/messages/admin/peer_status.h"
 
 namespace dynakv {
 

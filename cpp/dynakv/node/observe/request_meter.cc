@@ -6,13 +6,13 @@
 
 #include "dynakv/base/error_code.h"
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/get_reply.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/item_range_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_batch.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/item_range_messages.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
+#include "dynakv/protocol/messages/replication/write_batch.h"
 
 namespace dynakv {
 namespace {

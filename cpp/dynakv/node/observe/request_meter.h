@@ -18,7 +18,7 @@
 #include "dynakv/base/time.h"
 #include "dynakv/node/observe/client_requests.h"
 #include "dynakv/protocol/messages/body.h"
-#include "dynakv/protocol/messages/explain.h"
+#include "dynakv/protocol/messages/client/explain.h"
 
 namespace dynakv {
 

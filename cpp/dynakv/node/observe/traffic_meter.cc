@@ -2,7 +2,7 @@
 
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/object/item_key.h"
-#include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/client/multi_get_messages.h"
 
 namespace dynakv {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/requests/load_shares.h"
+#include "dynakv/protocol/requests/admission/load_shares.h"
 
 namespace dynakv {
 namespace {

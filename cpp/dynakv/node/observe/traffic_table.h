@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "dynakv/base/time.h"
-#include "dynakv/protocol/messages/node_activity.h"
+#include "dynakv/protocol/messages/admin/node_activity.h"
 
 namespace dynakv {
 

@@ -25,7 +25,7 @@
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/support/node_options.h"
-#include "dynakv/protocol/messages/node_settings.h"
+#include "dynakv/protocol/messages/admin/node_settings.h"
 
 namespace dynakv {
 

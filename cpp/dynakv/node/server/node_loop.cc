@@ -15,10 +15,10 @@
 #include "dynakv/node/observe/activity_report.h"
 #include "dynakv/node/observe/slow_requests.h"
 #include "dynakv/node/resp/execution/interpreter.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/peer_call_messages.h"
-#include "dynakv/protocol/messages/status_messages.h"
-#include "dynakv/protocol/requests/admission.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
+#include "dynakv/protocol/messages/replication/peer_call_messages.h"
+#include "dynakv/protocol/requests/admission/admission.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "dynakv/protocol/membership/node_health.h"
-#include "dynakv/protocol/messages/health_messages.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 
 namespace dynakv {
 namespace {

@@ -8,12 +8,12 @@
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/strong/key_wait.h"
 #include "dynakv/protocol/client/seen_version.h"
-#include "dynakv/protocol/messages/backup_messages.h"
-#include "dynakv/protocol/messages/context_scope.h"
-#include "dynakv/protocol/messages/inspection_messages.h"
-#include "dynakv/protocol/messages/item_range.h"
-#include "dynakv/protocol/messages/scan_question.h"
-#include "dynakv/protocol/messages/write_kind.h"
+#include "dynakv/protocol/messages/admin/backup_messages.h"
+#include "dynakv/protocol/messages/admin/inspection_messages.h"
+#include "dynakv/protocol/messages/client/context_scope.h"
+#include "dynakv/protocol/messages/client/item_range.h"
+#include "dynakv/protocol/messages/client/scan_question.h"
+#include "dynakv/protocol/messages/client/write_kind.h"
 
 namespace dynakv {
 

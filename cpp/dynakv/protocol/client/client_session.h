@@ -45,7 +45,7 @@
 #include "dynakv/protocol/machine/deadlines.h"
 #include "dynakv/protocol/machine/outbox.h"
 #include "dynakv/protocol/membership/node_health.h"
-#include "dynakv/protocol/messages/handshake.h"
+#include "dynakv/protocol/messages/membership/handshake.h"
 
 namespace dynakv {
 

@@ -20,7 +20,7 @@
 #include "dynakv/protocol/client/client_pacer.h"
 #include "dynakv/protocol/client/pending_operation.h"
 #include "dynakv/protocol/client/replica_selector.h"
-#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
 
 namespace dynakv {
 

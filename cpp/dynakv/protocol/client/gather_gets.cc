@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/multi_get_messages.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/multi_get_messages.h"
 
 namespace dynakv {
 namespace {

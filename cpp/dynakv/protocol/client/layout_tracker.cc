@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "dynakv/protocol/config/sometimes.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 
 namespace dynakv {
 namespace {

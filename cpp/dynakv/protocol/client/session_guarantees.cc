@@ -8,8 +8,8 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
-#include "dynakv/protocol/messages/get_reply.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 namespace dynakv {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/watch_messages.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/watch_messages.h"
 
 namespace dynakv {
 

@@ -6,10 +6,10 @@
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/machine/effect_queue.h"
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/multi_get_messages.h"
-#include "dynakv/protocol/messages/multi_put_messages.h"
-#include "dynakv/protocol/requests/pending_read.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/multi_get_messages.h"
+#include "dynakv/protocol/messages/replication/multi_put_messages.h"
+#include "dynakv/protocol/requests/reads/pending_read.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {

@@ -6,7 +6,7 @@
 
 #include "dynakv/protocol/membership/gossip.h"
 #include "dynakv/protocol/membership/health_monitor.h"
-#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/repair/anti_entropy.h"
 #include "dynakv/protocol/repair/bucket_eraser.h"
 #include "dynakv/protocol/repair/reaper.h"

@@ -6,7 +6,7 @@
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/protocol/strong/canary.h"
 
 namespace dynakv {

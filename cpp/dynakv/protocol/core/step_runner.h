@@ -34,7 +34,7 @@
 #include "dynakv/protocol/core/node_core.h"
 #include "dynakv/protocol/core/read_scheduler.h"
 #include "dynakv/protocol/machine/effect_queue.h"
-#include "dynakv/protocol/messages/handshake.h"
+#include "dynakv/protocol/messages/membership/handshake.h"
 
 namespace dynakv {
 

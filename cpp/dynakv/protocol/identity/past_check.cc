@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "dynakv/protocol/config/sometimes.h"
-#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 
 namespace dynakv {
 namespace {

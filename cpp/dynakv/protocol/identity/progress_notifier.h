@@ -10,7 +10,7 @@
 
 #include "dynakv/base/short_list.h"
 #include "dynakv/protocol/machine/outbox.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 namespace dynakv {
 

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "dynakv/protocol/machine/foreground.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
 
 namespace dynakv {
 

@@ -1,6 +1,6 @@
 #include "dynakv/protocol/machine/long_links.h"
 
-#include "dynakv/protocol/messages/health_messages.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
 
 namespace dynakv {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "dynakv/protocol/machine/effect_queue.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_batch.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
+#include "dynakv/protocol/messages/replication/write_batch.h"
 
 namespace dynakv {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "dynakv/base/byte_io.h"
 #include "dynakv/domain/layout/hosts.h"
-#include "dynakv/protocol/messages/clock_reading.h"
-#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/membership/clock_reading.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/storage/store_keys.h"
 

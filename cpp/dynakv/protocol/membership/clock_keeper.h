@@ -23,7 +23,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/early_messages.h"
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
 #include "dynakv/protocol/routing/cluster_clock.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/member_clocks.h"

@@ -4,8 +4,8 @@
 
 #include "dynakv/base/byte_io.h"
 #include "dynakv/domain/layout/layout_difference.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 
 namespace dynakv {
 namespace {

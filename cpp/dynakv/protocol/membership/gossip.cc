@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {

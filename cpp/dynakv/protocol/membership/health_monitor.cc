@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 #include "dynakv/protocol/storage/space_rule.h"
 
 namespace dynakv {

@@ -9,7 +9,7 @@
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/machine/sync_times.h"
 #include "dynakv/protocol/membership/node_health.h"
-#include "dynakv/protocol/messages/health_messages.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {

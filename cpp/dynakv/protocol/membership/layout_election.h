@@ -44,7 +44,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/membership/quorum_guard.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/store.h"
 

@@ -10,7 +10,7 @@
 #include "dynakv/domain/layout/quorum_changes.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/membership/contacts.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {

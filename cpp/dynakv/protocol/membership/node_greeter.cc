@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/messages/hello_padding.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/strong_messages.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
+#include "dynakv/protocol/messages/replication/strong_messages.h"
 
 namespace dynakv {
 

@@ -11,7 +11,7 @@
 
 #include "dynakv/base/result.h"
 #include "dynakv/protocol/membership/contacts.h"
-#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 
 namespace dynakv {
 

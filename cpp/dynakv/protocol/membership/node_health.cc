@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "dynakv/protocol/config/sometimes.h"
-#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
 
 namespace dynakv {
 namespace {

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "dynakv/protocol/machine/outbox.h"
-#include "dynakv/protocol/messages/symptom.h"
+#include "dynakv/protocol/messages/membership/symptom.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/recent_refusals.h"
 

@@ -25,7 +25,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/membership/cluster_formation.h"
-#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 
 namespace dynakv {

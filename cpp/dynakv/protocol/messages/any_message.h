@@ -4,10 +4,10 @@
 #include <cstddef>
 
 #include "dynakv/protocol/messages/body.h"
+#include "dynakv/protocol/messages/client/explain.h"
+#include "dynakv/protocol/messages/client/request_head.h"
 #include "dynakv/protocol/messages/envelope.h"
-#include "dynakv/protocol/messages/explain.h"
 #include "dynakv/protocol/messages/progress.h"
-#include "dynakv/protocol/messages/request_head.h"
 
 namespace dynakv {
 

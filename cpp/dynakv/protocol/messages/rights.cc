@@ -5,16 +5,16 @@
 
 #include "dynakv/base/shell_word.h"
 #include "dynakv/protocol/config/options.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/inspection_messages.h"
-#include "dynakv/protocol/messages/item_range_messages.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/admin/inspection_messages.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/item_range_messages.h"
+#include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/messages/client/watch_messages.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/messages/messages.h"
-#include "dynakv/protocol/messages/scan_messages.h"
-#include "dynakv/protocol/messages/status_messages.h"
-#include "dynakv/protocol/messages/watch_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
 
 namespace dynakv {
 namespace {

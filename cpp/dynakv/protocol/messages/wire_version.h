@@ -7,8 +7,8 @@ namespace dynakv {
 
 /// The version of the protocol that this release speaks, and the oldest that it understands. Two
 /// sides speak the lower one of theirs, so releases run side by side (I27). Each says its own in
-/// the padding of its Hello (protocol/messages/hello_padding.h); Hello and Refusal go out in the
-/// oldest one, and never change.
+/// the padding of its Hello (protocol/messages/membership/hello_padding.h); Hello and Refusal go
+/// out in the oldest one, and never change.
 inline constexpr std::uint8_t kWireVersion = 13;
 inline constexpr std::uint8_t kWireVersionOldest = 2;
 

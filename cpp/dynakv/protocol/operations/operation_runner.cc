@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/operations/encoded_partition.h"
 #include "dynakv/protocol/operations/object_partition.h"
 

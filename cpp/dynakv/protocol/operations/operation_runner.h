@@ -7,7 +7,7 @@
 #include <cstddef>
 
 #include "dynakv/domain/object/typed_editor.h"
-#include "dynakv/protocol/messages/get_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
 #include "dynakv/protocol/messages/message_table.h"
 #include "dynakv/protocol/operations/partition.h"
 

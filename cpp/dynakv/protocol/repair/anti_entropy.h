@@ -35,7 +35,7 @@
 #include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/machine/page_timeout.h"
-#include "dynakv/protocol/messages/tree_messages.h"
+#include "dynakv/protocol/messages/repair/tree_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
 #include "dynakv/protocol/storage/object_table.h"

@@ -9,7 +9,7 @@
 
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/messages/bucket_report.h"
+#include "dynakv/protocol/messages/admin/bucket_report.h"
 #include "dynakv/protocol/storage/clearing_store.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/merkle_trees.h"

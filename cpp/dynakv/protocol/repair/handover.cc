@@ -8,7 +8,7 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/storage/store_keys.h"
 

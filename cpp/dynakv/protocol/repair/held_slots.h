@@ -16,7 +16,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/outbox.h"
-#include "dynakv/protocol/messages/handover_messages.h"
+#include "dynakv/protocol/messages/repair/handover_messages.h"
 #include "dynakv/protocol/messages/request_id.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/replication.h"

@@ -17,7 +17,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/messages/reap_messages.h"
+#include "dynakv/protocol/messages/repair/reap_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/reap_fence.h"
 

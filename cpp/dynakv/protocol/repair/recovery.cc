@@ -7,8 +7,8 @@
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 namespace dynakv {
 namespace {

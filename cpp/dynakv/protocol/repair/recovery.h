@@ -44,7 +44,7 @@
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/machine/page_timeout.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/merkle_trees.h"

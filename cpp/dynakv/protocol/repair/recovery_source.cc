@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {

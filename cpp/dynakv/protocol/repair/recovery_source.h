@@ -13,7 +13,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/foreground.h"
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/merkle_trees.h"

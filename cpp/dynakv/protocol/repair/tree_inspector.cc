@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
 
 namespace dynakv {
 namespace {

@@ -4,7 +4,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/messages/inspection_messages.h"
+#include "dynakv/protocol/messages/admin/inspection_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
 
 namespace dynakv {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "dynakv/protocol/identity/identity.h"
-#include "dynakv/protocol/messages/bucket_report.h"
+#include "dynakv/protocol/messages/admin/bucket_report.h"
 #include "dynakv/protocol/messages/message_table.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/bucket_census.h"

@@ -5,8 +5,8 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/sometimes.h"
-#include "dynakv/protocol/messages/multi_get_messages.h"
-#include "dynakv/protocol/messages/write_batch.h"
+#include "dynakv/protocol/messages/client/multi_get_messages.h"
+#include "dynakv/protocol/messages/replication/write_batch.h"
 
 namespace dynakv {
 namespace {

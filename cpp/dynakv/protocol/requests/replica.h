@@ -13,7 +13,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/object_table.h"

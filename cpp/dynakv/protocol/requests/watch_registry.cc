@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/watch_messages.h"
+#include "dynakv/protocol/messages/client/watch_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

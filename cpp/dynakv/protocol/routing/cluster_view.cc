@@ -6,8 +6,8 @@
 
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 
 namespace dynakv {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 
 namespace dynakv {
 namespace {

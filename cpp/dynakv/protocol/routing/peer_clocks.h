@@ -16,7 +16,7 @@
 
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
-#include "dynakv/protocol/messages/clock_reading.h"
+#include "dynakv/protocol/messages/membership/clock_reading.h"
 #include "dynakv/protocol/messages/message_table.h"
 
 namespace dynakv {

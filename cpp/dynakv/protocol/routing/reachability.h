@@ -12,8 +12,8 @@
 #include "dynakv/base/find_sorted.h"
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
-#include "dynakv/protocol/messages/health_messages.h"
-#include "dynakv/protocol/messages/symptom.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
+#include "dynakv/protocol/messages/membership/symptom.h"
 
 namespace dynakv {
 

@@ -13,7 +13,7 @@
 #include "dynakv/base/types.h"
 #include "dynakv/domain/bucket/joint_quorum.h"
 #include "dynakv/domain/bucket/quorum.h"
-#include "dynakv/protocol/messages/stand_in.h"
+#include "dynakv/protocol/messages/client/stand_in.h"
 
 namespace dynakv {
 

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "dynakv/protocol/config/canary.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 namespace dynakv {
 

@@ -8,7 +8,7 @@
 
 #include "dynakv/domain/bucket/quorum.h"
 #include "dynakv/protocol/messages/body.h"
-#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
 #include "dynakv/protocol/routing/replication.h"
 #include "dynakv/protocol/routing/route.h"
 

@@ -4,9 +4,9 @@
 #include <string>
 
 #include "dynakv/protocol/config/options.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/item_range_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/item_range_messages.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 
 namespace dynakv {
 

@@ -4,9 +4,9 @@
 
 #include "dynakv/base/result.h"
 #include "dynakv/domain/bucket/bucket.h"
-#include "dynakv/protocol/messages/item_range.h"
+#include "dynakv/protocol/messages/client/item_range.h"
+#include "dynakv/protocol/messages/client/write_kind.h"
 #include "dynakv/protocol/messages/message_table.h"
-#include "dynakv/protocol/messages/write_kind.h"
 
 namespace dynakv {
 

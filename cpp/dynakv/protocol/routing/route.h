@@ -14,8 +14,8 @@
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/bucket/joint_quorum.h"
 #include "dynakv/domain/object/key_ref.h"
+#include "dynakv/protocol/messages/client/explain.h"
 #include "dynakv/protocol/messages/envelope.h"
-#include "dynakv/protocol/messages/explain.h"
 #include "dynakv/protocol/routing/reachability.h"
 
 namespace dynakv {

@@ -6,7 +6,7 @@
 
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_operation.h"
-#include "dynakv/protocol/messages/write_kind.h"
+#include "dynakv/protocol/messages/client/write_kind.h"
 
 namespace dynakv {
 

@@ -25,7 +25,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
-#include "dynakv/protocol/messages/repair_parts.h"
+#include "dynakv/protocol/messages/repair/repair_parts.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {

@@ -9,7 +9,7 @@
 #include "dynakv/domain/strong/head.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
-#include "dynakv/protocol/messages/context_scope.h"
+#include "dynakv/protocol/messages/client/context_scope.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {

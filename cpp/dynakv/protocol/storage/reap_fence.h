@@ -26,7 +26,7 @@
 #include "dynakv/domain/object/context.h"
 #include "dynakv/domain/object/key_ref.h"
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/messages/repair_parts.h"
+#include "dynakv/protocol/messages/repair/repair_parts.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/store.h"
 

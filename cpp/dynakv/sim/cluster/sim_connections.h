@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "dynakv/protocol/messages/handshake.h"
+#include "dynakv/protocol/messages/membership/handshake.h"
 #include "dynakv/sim/cluster/sim_network.h"
 #include "dynakv/sim/cluster/sim_world.h"
 

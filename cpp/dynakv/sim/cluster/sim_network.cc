@@ -1,5 +1,5 @@
 #include "dynakv/sim/cluster/sim_network.h"
-#include "dynakv/protocol/messages/health_messages.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 #include <algorithm>

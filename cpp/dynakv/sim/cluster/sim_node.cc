@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "dynakv/protocol/messages/peer_state.h"
+#include "dynakv/protocol/messages/admin/peer_state.h"
 #include "dynakv/sim/cluster/sim_network.h"
 #include "dynakv/sim/sim_sometimes.h"
 

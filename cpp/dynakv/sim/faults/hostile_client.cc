@@ -6,10 +6,10 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {

@@ -6,7 +6,7 @@
 
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {

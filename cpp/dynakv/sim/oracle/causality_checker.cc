@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/sim/oracle/checker.h"
 
 namespace dynakv::checks {

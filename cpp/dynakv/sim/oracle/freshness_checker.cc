@@ -6,8 +6,8 @@
 #include <set>
 
 #include "dynakv/domain/object/observation.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/sim/oracle/checker.h"
 #include "dynakv/sim/sim_sometimes.h"
 

@@ -2,7 +2,7 @@
 // loss budget, the cluster may forget what a majority chose.
 #include <map>
 
-#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
 #include "dynakv/sim/oracle/checker.h"
 
 namespace dynakv::checks {

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/reap_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/repair/reap_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 namespace dynakv {
 namespace {

@@ -6,8 +6,8 @@
 #include <set>
 
 #include "dynakv/domain/layout/slot_moves.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/sim/oracle/checker.h"
 
 namespace dynakv::checks {

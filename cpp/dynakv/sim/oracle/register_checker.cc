@@ -2,7 +2,7 @@
 // its writer had seen and of how wrong the clock was.
 #include <algorithm>
 
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/oracle/checker.h"
 #include "dynakv/sim/sim_sometimes.h"
 

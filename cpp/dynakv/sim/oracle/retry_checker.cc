@@ -2,7 +2,7 @@
 // overlaps, or on the disks at the end. No client receives a marker.
 #include <string>
 
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/oracle/checker.h"
 
 namespace dynakv::checks {

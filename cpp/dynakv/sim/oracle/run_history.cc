@@ -4,9 +4,9 @@
 #include <tuple>
 
 #include "dynakv/domain/object/observation.h"
-#include "dynakv/protocol/messages/reap_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/repair/reap_messages.h"
 
 namespace dynakv::checks {
 namespace {

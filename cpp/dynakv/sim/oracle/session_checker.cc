@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/oracle/checker.h"
 
 namespace dynakv::checks {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/sim/oracle/checker.h"
 #include "dynakv/sim/sim_sometimes.h"
 

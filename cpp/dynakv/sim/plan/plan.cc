@@ -6,8 +6,8 @@
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/domain/object/object_kinds.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/sim/decimal_text.h"
 #include "dynakv/sim/plan/perturbations.h"
 #include "dynakv/sim/plan/plan_buckets.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "dynakv/protocol/messages/strong_messages.h"
+#include "dynakv/protocol/messages/replication/strong_messages.h"
 
 namespace dynakv {
 namespace {

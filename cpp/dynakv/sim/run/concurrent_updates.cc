@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/run/scenario.h"
 
 namespace dynakv {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/cluster/simulation.h"
 
 namespace dynakv {

@@ -7,7 +7,7 @@
 
 #include "dynakv/domain/object/item_key.h"
 #include "dynakv/domain/strong/lock_request.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/run/scenario.h"
 
 namespace dynakv {

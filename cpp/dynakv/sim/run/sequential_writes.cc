@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "dynakv/domain/object/typed_value.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/run/scenario.h"
 
 namespace dynakv {

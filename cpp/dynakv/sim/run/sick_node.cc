@@ -6,7 +6,7 @@
 
 #include "dynakv/domain/object/reader_view.h"
 #include "dynakv/domain/object/typed_value.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/run/scenario.h"
 
 namespace dynakv {

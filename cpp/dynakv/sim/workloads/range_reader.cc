@@ -3,7 +3,7 @@
 #include <limits>
 #include <utility>
 
-#include "dynakv/protocol/messages/item_range_messages.h"
+#include "dynakv/protocol/messages/client/item_range_messages.h"
 
 namespace dynakv {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/client/scan_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/sim_sometimes.h"
 

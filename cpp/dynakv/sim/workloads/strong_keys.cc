@@ -5,7 +5,7 @@
 
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/strong/record.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 namespace dynakv {
 namespace {

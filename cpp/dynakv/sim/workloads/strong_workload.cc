@@ -9,7 +9,7 @@
 #include "dynakv/domain/layout/dead_members.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/strong/partition_name.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {

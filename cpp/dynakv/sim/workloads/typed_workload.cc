@@ -8,8 +8,8 @@
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/domain/object/typed_value.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 
 namespace dynakv {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/watch_messages.h"
+#include "dynakv/protocol/messages/client/watch_messages.h"
 #include "dynakv/sim/sim_sometimes.h"
 #include "dynakv/sim/workloads/strong_caller.h"
 

@@ -7,8 +7,8 @@
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/base/hash.h"
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 #include "tests/cpp/support/heap_in_use.h"
 
 namespace dynakv {

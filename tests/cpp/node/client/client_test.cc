@@ -6,8 +6,8 @@
 #include <set>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/status_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "dynakv/adapters/system/system_identity.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {

@@ -5,7 +5,7 @@
 
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/node/server/node_loop.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {

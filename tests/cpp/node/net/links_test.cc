@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "dynakv/adapters/system/system_clock.h"
-#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
 #include "tests/cpp/support/wait.h"
 
 namespace dynakv {

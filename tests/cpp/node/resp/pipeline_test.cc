@@ -8,7 +8,7 @@
 
 #include "dynakv/node/resp/execution/interpreter.h"
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/requests/admission.h"
+#include "dynakv/protocol/requests/admission/admission.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "tests/cpp/support/core_cluster.h"
 

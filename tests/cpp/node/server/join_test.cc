@@ -4,9 +4,9 @@
 #include "tests/cpp/node/stranger.h"
 #include "tests/cpp/node/test_cluster.h"
 
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 
 namespace dynakv {
 namespace {

@@ -9,10 +9,10 @@
 #include "dynakv/node/disk/disk_driver.h"
 #include "dynakv/node/net/message_sender.h"
 #include "dynakv/node/server/node_board.h"
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/multi_put_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/replication/multi_put_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/wait.h"
 
 namespace dynakv {

@@ -9,7 +9,7 @@
 
 #include "dynakv/adapters/rocksdb/rocksdb_store.h"
 #include "dynakv/adapters/system/system_identity.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "tests/cpp/node/stranger.h"
 #include "tests/cpp/node/test_cluster.h"

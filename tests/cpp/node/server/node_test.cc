@@ -1,5 +1,5 @@
 #include "dynakv/node/server/node.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 #include <gtest/gtest.h>
 

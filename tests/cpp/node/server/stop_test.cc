@@ -3,7 +3,7 @@
 
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/domain/layout/ring.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {

@@ -6,10 +6,10 @@
 
 #include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/next_layout.h"
-#include "dynakv/protocol/messages/item_range_messages.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/scan_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/item_range_messages.h"
+#include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "dynakv/protocol/client/client_session.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv {

@@ -6,8 +6,8 @@
 #include <ranges>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {

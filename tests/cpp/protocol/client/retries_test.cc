@@ -3,10 +3,10 @@
 
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/protocol/client/retry_budget.h"
-#include "dynakv/protocol/messages/health_messages.h"
-#include "dynakv/protocol/messages/hello_padding.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {

@@ -6,9 +6,9 @@
 
 #include "dynakv/protocol/core/step_runner.h"
 #include "dynakv/protocol/identity/progress_notifier.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "tests/cpp/support/clock_answers.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/layout_changes.h"

@@ -2,8 +2,8 @@
 // (DESIGN §4, Identity). Each case is one way in which other stores lost acknowledged writes.
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/protocol/identity/peer_runs.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/actor_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"

@@ -9,8 +9,8 @@
 #include <variant>
 #include <vector>
 
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "tests/cpp/support/machine_state.h"
 
 namespace dynakv::testing {

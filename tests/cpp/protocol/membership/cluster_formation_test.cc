@@ -2,7 +2,7 @@
 #include "dynakv/protocol/membership/cluster_formation.h"
 
 #include "dynakv/protocol/membership/former_cluster.h"
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "tests/cpp/support/machine_state.h"
 
 namespace dynakv::testing {

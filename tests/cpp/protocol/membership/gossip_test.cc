@@ -1,6 +1,6 @@
 // Gossip between NodeCores, step by step: what is learned, stored, suspected, joined and refused.
-#include "dynakv/protocol/messages/gossip_messages.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 

@@ -2,9 +2,9 @@
 #include "dynakv/protocol/membership/layout_election.h"
 
 #include "dynakv/domain/layout/layout_steps.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/layout_changes.h"
 
 namespace dynakv::testing {

@@ -4,7 +4,7 @@
 #include "dynakv/domain/layout/dead_members.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/layout/slot_moves.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "tests/cpp/support/machine_state.h"
 
 namespace dynakv::testing {

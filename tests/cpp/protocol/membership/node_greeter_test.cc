@@ -1,7 +1,7 @@
 // Whom a node lets in, what it tells those whom it refuses, and to whom it connects.
 #include "dynakv/protocol/membership/node_greeter.h"
 
-#include "dynakv/protocol/messages/hello_padding.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "tests/cpp/support/machine_state.h"
 
 namespace dynakv::testing {

@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
 #include "tests/cpp/support/ring_layouts.h"
 
 namespace dynakv {

@@ -6,9 +6,9 @@
 #include <stdexcept>
 #include <utility>
 
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/get_reply.h"
-#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 
 namespace dynakv::testing {
 namespace {

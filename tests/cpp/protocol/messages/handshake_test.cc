@@ -1,7 +1,7 @@
 // The handshake: what may be said first, who is let in, and who is told why not (I16, I26).
-#include "dynakv/protocol/messages/handshake.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/membership/handshake.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
 
 #include <gtest/gtest.h>
 

@@ -1,19 +1,19 @@
 // The table of messages, as those that read it see it.
 #include "dynakv/protocol/messages/message_table.h"
-#include "dynakv/protocol/messages/get_reply.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
 
 #include <gtest/gtest.h>
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/adapters/wire/wire_sampler.h"
 #include "dynakv/protocol/machine/effect_queue.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/status_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {

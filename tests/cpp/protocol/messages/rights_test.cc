@@ -1,7 +1,7 @@
 // Which right a client needs for each message that it may send: the table of INVARIANTS I26, tried.
 #include "dynakv/protocol/messages/rights.h"
-#include "dynakv/protocol/messages/get_request.h"
-#include "dynakv/protocol/messages/layout_messages.h"
+#include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 
 #include <gtest/gtest.h>
 
@@ -9,8 +9,8 @@
 #include <set>
 
 #include "dynakv/adapters/wire/wire_sampler.h"
-#include "dynakv/protocol/messages/status_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 
 namespace dynakv {
 namespace {

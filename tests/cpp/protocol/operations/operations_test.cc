@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/operations/encoded_partition.h"
 #include "dynakv/protocol/operations/operation_runner.h"
 #include "tests/cpp/support/core_cluster.h"

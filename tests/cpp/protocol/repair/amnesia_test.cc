@@ -1,8 +1,8 @@
 // Nodes that forgot what they had acknowledged: recognised, kept out of R, and repaired (I15, B31,
 // B36).
 #include "dynakv/domain/layout/ring.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/damaged_store.h"

@@ -4,9 +4,9 @@
 
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/domain/layout/ring.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/tree_messages.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
+#include "dynakv/protocol/messages/repair/tree_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 

@@ -1,8 +1,8 @@
 // Sloppy quorums and hinted handoff through whole NodeCores (Dynamo §4.6, DESIGN §6 and §7).
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 

@@ -1,6 +1,6 @@
 #include "dynakv/protocol/repair/reaper.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 #include <gtest/gtest.h>
 

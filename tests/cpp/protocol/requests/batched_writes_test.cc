@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_batch.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
+#include "dynakv/protocol/messages/replication/write_batch.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv {

@@ -5,15 +5,15 @@
 #include <cstdlib>
 
 #include "dynakv/adapters/wire/wire_codec.h"
-#include "dynakv/protocol/messages/hello_padding.h"
-#include "dynakv/protocol/messages/item_range_messages.h"
-#include "dynakv/protocol/messages/reap_messages.h"
-#include "dynakv/protocol/messages/recovery_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/client/item_range_messages.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
+#include "dynakv/protocol/messages/repair/reap_messages.h"
+#include "dynakv/protocol/messages/repair/recovery_messages.h"
+#include "dynakv/protocol/messages/repair/tree_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/messages/request_id.h"
 #include "dynakv/protocol/messages/rights.h"
-#include "dynakv/protocol/messages/tree_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 

@@ -1,8 +1,8 @@
 // Writes with a precondition, and writes that come a second time: what they find, what they do, and
 // what they say that they did (DESIGN §4, §10).
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {

@@ -1,8 +1,8 @@
 // Requests that count owners by datacenters: near ones answer alone, and all get the write at last.
 #include <algorithm>
 
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "dynakv/domain/layout/ring.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 

@@ -1,4 +1,4 @@
-#include "dynakv/protocol/requests/earlier_attempts.h"
+#include "dynakv/protocol/requests/writes/earlier_attempts.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 // A non-member relays what only members can coordinate, and answers each request once.
-#include "dynakv/protocol/requests/forwarder.h"
+#include "dynakv/protocol/requests/admission/forwarder.h"
 
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/layout_messages.h"
-#include "dynakv/protocol/messages/scan_messages.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "tests/cpp/support/machine_state.h"
 
 namespace dynakv::testing {

@@ -2,8 +2,8 @@
 #include <optional>
 #include <utility>
 
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "tests/cpp/support/core_cluster.h"
 

@@ -1,4 +1,4 @@
-#include "dynakv/protocol/requests/load_limit.h"
+#include "dynakv/protocol/requests/admission/load_limit.h"
 
 #include <gtest/gtest.h>
 

@@ -5,8 +5,8 @@
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/heap_in_use.h"
 
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 namespace dynakv::testing {
 namespace {

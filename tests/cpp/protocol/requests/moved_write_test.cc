@@ -1,8 +1,8 @@
 // What a coordinator does with a write of which it already holds an earlier attempt.
 #include <gtest/gtest.h>
 
-#include "dynakv/protocol/messages/write_request.h"
-#include "dynakv/protocol/requests/write_event.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/requests/writes/write_event.h"
 
 namespace dynakv {
 namespace {

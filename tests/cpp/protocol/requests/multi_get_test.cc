@@ -10,8 +10,8 @@
 
 #include "tests/cpp/support/core_cluster.h"
 
-#include "dynakv/protocol/messages/multi_get_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/client/multi_get_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 namespace dynakv::testing {
 namespace {

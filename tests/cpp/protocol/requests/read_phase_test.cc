@@ -1,6 +1,6 @@
 // What a decision record says of the copies that a read finds.
-#include "dynakv/protocol/requests/read_phase.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/requests/reads/read_phase.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 #include <gtest/gtest.h>
 

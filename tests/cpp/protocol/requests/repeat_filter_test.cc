@@ -1,5 +1,5 @@
 // Requests that arrive twice are done once (B10, B35), within stated bounds.
-#include "dynakv/protocol/requests/repeat_filter.h"
+#include "dynakv/protocol/requests/admission/repeat_filter.h"
 
 #include <gtest/gtest.h>
 

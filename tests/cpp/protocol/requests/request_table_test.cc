@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "tests/cpp/support/check_guard.h"
 
 namespace dynakv {

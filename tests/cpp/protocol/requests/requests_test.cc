@@ -1,7 +1,7 @@
 // Puts, gets and deletes through whole NodeCores: what a client is promised (DESIGN §6, §10).
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/scan_messages.h"
-#include "dynakv/protocol/messages/status_messages.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
+#include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/damaged_store.h"

@@ -1,6 +1,6 @@
 // A node that is stopped settles what it coordinated: each owner has it, or a hint is kept (B45).
 #include "dynakv/domain/layout/ring.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv::testing {

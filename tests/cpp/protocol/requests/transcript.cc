@@ -7,11 +7,11 @@
 #include <sstream>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/error_reply.h"
-#include "dynakv/protocol/messages/get_reply.h"
-#include "dynakv/protocol/messages/gossip_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/membership/gossip_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "tests/cpp/support/clock_answers.h"
 

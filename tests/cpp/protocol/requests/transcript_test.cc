@@ -5,8 +5,8 @@
 #include <set>
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/transcript.h"
 
 namespace dynakv::testing {

@@ -1,7 +1,7 @@
 // A put that is done on the bytes of its object must do just what any other put does.
-#include "dynakv/protocol/requests/write_event.h"
+#include "dynakv/protocol/requests/writes/write_event.h"
 #include "dynakv/domain/object/reply_context.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 
 #include <gtest/gtest.h>
 

@@ -7,11 +7,11 @@
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/node_core_options.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/requests/owner_progress.h"
-#include "dynakv/protocol/requests/prior_read.h"
-#include "dynakv/protocol/requests/write_copies.h"
-#include "dynakv/protocol/requests/write_plan.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/requests/writes/owner_progress.h"
+#include "dynakv/protocol/requests/writes/prior_read.h"
+#include "dynakv/protocol/requests/writes/write_copies.h"
+#include "dynakv/protocol/requests/writes/write_plan.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 
 namespace dynakv {

@@ -7,7 +7,7 @@
 
 #include "dynakv/base/random.h"
 #include "dynakv/protocol/repair/census_taker.h"
-#include "dynakv/protocol/requests/scan_replica.h"
+#include "dynakv/protocol/requests/scans/scan_replica.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/damaged_store.h"

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "dynakv/domain/object/key_ref.h"
-#include "dynakv/protocol/messages/context_scope.h"
+#include "dynakv/protocol/messages/client/context_scope.h"
 #include "dynakv/protocol/routing/route.h"
 #include "dynakv/protocol/storage/store_keys.h"
 

@@ -1,10 +1,10 @@
 // A put that replaces a large value does not read it; all other writes do.
 #include "dynakv/protocol/storage/version_map.h"
-#include "dynakv/protocol/messages/replica_messages.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 
 #include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/requests/read_phase.h"
+#include "dynakv/protocol/requests/reads/read_phase.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 #include "tests/cpp/support/samples.h"

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "dynakv/protocol/messages/status_messages.h"
-#include "dynakv/protocol/messages/strong_messages.h"
+#include "dynakv/protocol/messages/admin/status_messages.h"
+#include "dynakv/protocol/messages/replication/strong_messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
 namespace dynakv {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "tests/cpp/support/strong_table.h"
 
 namespace dynakv::strong {

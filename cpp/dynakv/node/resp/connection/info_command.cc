@@ -8,7 +8,7 @@
 
 #include "dynakv/adapters/system/os.h"
 #include "dynakv/node/resp/connection/handlers.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 namespace dynakv::resp {
 namespace {

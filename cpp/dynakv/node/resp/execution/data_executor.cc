@@ -7,7 +7,7 @@
 
 #include "dynakv/node/resp/data/data_commands.h"
 #include "dynakv/node/resp/execution/interpreter.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv::resp {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "dynakv/domain/strong/partition_name.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 namespace dynakv::resp {
 

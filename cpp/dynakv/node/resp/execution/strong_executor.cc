@@ -9,7 +9,7 @@
 #include "dynakv/node/resp/connection/peer_requests.h"
 #include "dynakv/node/resp/data/stream_arguments.h"
 #include "dynakv/node/resp/execution/program_runner.h"
-#include "dynakv/protocol/messages/write_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 
 namespace dynakv::resp {
 namespace {

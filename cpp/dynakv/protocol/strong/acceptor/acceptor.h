@@ -10,7 +10,7 @@
 
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/messages/strong_messages.h"
+#include "dynakv/protocol/messages/replication/strong_messages.h"
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/strong/acceptor/owed_effects.h"
 #include "dynakv/protocol/strong/chores.h"

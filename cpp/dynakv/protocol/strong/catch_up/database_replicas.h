@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "dynakv/protocol/messages/node_activity.h"
+#include "dynakv/protocol/messages/admin/node_activity.h"
 #include "dynakv/protocol/strong/catch_up/partition_copier.h"
 #include "dynakv/protocol/strong/chores.h"
 

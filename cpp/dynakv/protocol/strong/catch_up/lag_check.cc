@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "dynakv/protocol/messages/hello_messages.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/strong/voters.h"
 

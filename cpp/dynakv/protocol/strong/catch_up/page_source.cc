@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "dynakv/protocol/config/strong_sometimes.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/storage/store_scan.h"
 #include "dynakv/protocol/strong/canary.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "dynakv/protocol/config/strong_sometimes.h"
-#include "dynakv/protocol/messages/replica_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/strong/canary.h"
 #include "dynakv/protocol/strong/voters.h"
 

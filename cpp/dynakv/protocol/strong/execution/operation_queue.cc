@@ -5,9 +5,9 @@
 #include "dynakv/base/check.h"
 #include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
-#include "dynakv/protocol/messages/get_reply.h"
-#include "dynakv/protocol/messages/write_reply.h"
-#include "dynakv/protocol/messages/write_request.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv::strong {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "dynakv/protocol/machine/machine.h"
-#include "dynakv/protocol/messages/error_reply.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
 #include "dynakv/protocol/routing/forward_target.h"
 #include "dynakv/protocol/strong/chores.h"
 #include "dynakv/protocol/strong/execution/executor.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "dynakv/protocol/messages/get_request.h"
+#include "dynakv/protocol/messages/client/get_request.h"
 #include "dynakv/protocol/strong/catch_up/database_replicas.h"
 
 namespace dynakv::strong {

@@ -16,7 +16,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/domain/object/key_ref.h"
 #include "dynakv/domain/strong/stamp.h"
-#include "dynakv/protocol/messages/strong_messages.h"
+#include "dynakv/protocol/messages/replication/strong_messages.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/store.h"
 

@@ -12,7 +12,7 @@
 #include "dynakv/domain/strong/head.h"
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/protocol/config/options.h"
-#include "dynakv/protocol/messages/strong_messages.h"
+#include "dynakv/protocol/messages/replication/strong_messages.h"
 
 namespace dynakv::strong {
 

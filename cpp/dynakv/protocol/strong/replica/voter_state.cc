@@ -4,7 +4,7 @@
 
 #include "dynakv/base/byte_io.h"
 #include "dynakv/domain/layout/next_layout.h"
-#include "dynakv/protocol/messages/hello_messages.h"
+#include "dynakv/protocol/messages/membership/hello_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/protocol/strong/canary.h"
 #include "dynakv/protocol/strong/replica/slot_gains.h"

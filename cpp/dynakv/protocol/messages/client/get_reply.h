@@ -1,0 +1,42 @@
+// The replies to a client's gets.
+#pragma once
+
+#include <vector>
+
+#include "dynakv/domain/object/context.h"
+#include "dynakv/protocol/messages/client/context_scope.h"
+#include "dynakv/protocol/messages/client/explain.h"
+
+namespace dynakv {
+
+struct GetReply {
+  /// The joined object in its byte form; empty when the key was never written.
+  Bytes object;
+  /// The owners whose answers are in the object.
+  ShortList<NodeId> answered;
+  /// Fallbacks that counted towards a sloppy R. Their hints, if any, are in the object.
+  std::vector<NodeId> fallbacks;
+  /// True when every owner answered, so that nothing that exists can be missing.
+  bool all_answered = false;
+  /// R was met by owners alone.
+  bool is_strict = false;
+  /// `object` holds the result of the request's operation instead.
+  bool is_result = false;
+  /// What reaped tombstones of the key had seen: who read the key before need not miss it.
+  Context forgotten;
+  ExplainRecord explain;
+  /// Not on the wire: the client sets it.
+  ReadOrigin origin;
+};
+
+struct SingleGetReply {
+  RequestId id{};
+  GetReply reply;
+};
+
+/// To some of them. The others are answered alone.
+struct MultiGetReply {
+  std::vector<SingleGetReply> replies;
+};
+
+}  // namespace dynakv

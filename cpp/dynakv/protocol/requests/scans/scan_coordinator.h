@@ -1,0 +1,118 @@
+// Lists keys and buckets, page by page. A hash orders the keys, so a prefix narrows what is shown,
+// but not what is looked at.
+//
+// The coordinator asks all owners of the next slots what they have. A page ends where R owners of
+// each slot before have listed all. So it shows each key that a strict read with that R would find
+// there, and what only one owner has too. It names keys and not their values: the client reads
+// these as always, with siblings and contexts. A place in the order means the same under every
+// layout, so a scan goes on while slots move (docs/internals/requests.md).
+//
+// Invariant 1: a page and the next one leave no gap, and no key is on both. Invariant 2: where
+// fewer than R owners can answer, the page ends before, or the request fails; nothing is left out
+// without a word. Invariant 3: the work that one message causes is bounded (ScanOptions).
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "dynakv/domain/bucket/quorum.h"
+#include "dynakv/protocol/config/options.h"
+#include "dynakv/protocol/identity/identity.h"
+#include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/requests/admission/admission.h"
+#include "dynakv/protocol/requests/request_table.h"
+#include "dynakv/protocol/requests/scans/scan_replica.h"
+#include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/storage/incomplete_slots.h"
+
+namespace dynakv {
+
+class ScanCoordinator final : public Machine {
+ public:
+  struct Needs {
+    const Identity& identity;
+    const ClusterView& view;
+    const Admission& admission;
+    ScanReplica& replica;
+    const ScanOptions& options;
+  };
+  explicit ScanCoordinator(const Needs& needs)
+      : identity_(needs.identity),
+        view_(needs.view),
+        admission_(needs.admission),
+        replica_(needs.replica),
+        options_(needs.options) {}
+
+  MachineInputs inputs() const override;
+  void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
+  void handle_peer_down(Now now, const NodeId& peer, Outbox& out) override;
+  void handle_new_layout(Now now, const LayoutNews& news, Outbox& out) override;
+  void handle_timer(Now now, TimerId timer, Outbox& out) override;
+  MachineLoad in_flight() const override { return in_flight_.load(); }
+  void add_to(Counters& counters) const override { counters["scans"] += scan_count_; }
+
+  void handle_message(Now now, const Origin& from, ScanRequest request, Outbox& out);
+  void handle_message(Now now, const Origin& from, ReplicaScanPage page, Outbox& out);
+  void handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out);
+
+  /// Answers another coordinator with this node's page.
+  void handle_message(Now now, const Origin& from, const ReplicaScan& request, Outbox& out);
+
+ private:
+  enum class Answer : std::uint8_t { pending, listed, failed };
+  struct Asked {
+    /// Index in the ring.
+    std::uint16_t member = 0;
+    Answer answer = Answer::pending;
+    ReplicaScanPage page;
+    /// It has listed all slots before this one.
+    std::uint32_t slot = 0;
+    /// Null if there are none.
+    std::unique_ptr<SlotSet> incomplete;
+  };
+  struct Flight : TrackedRequest {
+    using TrackedRequest::TrackedRequest;
+
+    ScanQuestion question;
+    /// Where the page ends at the latest.
+    std::uint32_t slot_end = 0;
+    /// Enough owners have listed all slots before this one.
+    std::uint32_t listed_end = 0;
+    /// In the order of the members.
+    std::vector<Asked> asked;
+    /// As the client gave it.
+    QuorumSize r = QuorumSize::bucket_default();
+  };
+  using Flights = RequestTable<Flight>;
+
+  Status check(const ScanQuestion& question) const;
+  QuorumSize r_of(const Flight& flight) const;
+  void begin(Now now, Flight begun, Outbox& out);
+  /// Chooses the slots of the page, and whom to ask: few nodes own the slots of a short stretch.
+  void choose_owners(Flight& flight) const;
+  /// About how many slots hold a page of keys, if other nodes hold as many as this one.
+  std::uint32_t slots_per_page(const ScanQuestion& question) const;
+  void take_page(Asked& asked, Result<ReplicaScanPage> page) const;
+  Asked* find(const Flights::iterator& flight, const NodeId& node);
+  /// `has_waited`: who has not answered by now is not waited for, if there is a page without it.
+  void advance(Flights::iterator flight, bool has_waited, Outbox& out);
+  /// How the owners of the slot stand that `has_listed`.
+  template <typename HasListed>
+  QuorumState state_of(const Flight& flight, std::uint32_t slot, HasListed has_listed) const;
+  /// Where the page ends; nothing while owners may still answer.
+  std::optional<Bytes> end_of_page(Flight& flight, bool has_waited) const;
+  static ScanReply make_reply(Flight& flight, Bytes end);
+
+  const Identity& identity_;
+  const ClusterView& view_;
+  const Admission& admission_;
+  ScanReplica& replica_;
+  const ScanOptions& options_;
+  RequestIds ids_{Waiter::scan_coordinator};
+  Flights in_flight_{TimerKind::scan_deadline};
+  std::uint64_t scan_count_ = 0;
+};
+
+}  // namespace dynakv
