@@ -348,7 +348,7 @@ class CoreCluster {
   /// Of a client's step.
   void take_effects(const NodeId& client_id, Outbox& out) {
     std::vector<Effect> effects = out.take();
-    gather_gets(effects, [](const NodeId&) { return true; });
+    gather_gets(effects);
     for (Effect& effect : effects) {
       if (auto* send = std::get_if<Send>(&effect)) {
         for (const NodeId& to : send->to) queue.push_back({client_id, to, send->message});

@@ -33,7 +33,7 @@ void load_body(WireInput& in, Body& body) {
 /// By number; null where no message has it.
 constexpr std::array<Load, 256> make_loaders() {
   std::array<Load, 256> loaders{};
-#define DYNAKV_LOADER(type, number, who, too_large) loaders[number] = &load_body<type>;
+#define DYNAKV_LOADER(type, number, ...) loaders[number] = &load_body<type>;
   DYNAKV_MESSAGES(DYNAKV_LOADER)
 #undef DYNAKV_LOADER
   return loaders;
@@ -116,24 +116,23 @@ bool has_items(const Records& records) {
   return std::ranges::any_of(records, [](const auto& one) { return is_item_keyspace(one.bucket); });
 }
 
-template <typename M>
-bool needs_strong_buckets(const M& message) {
-  if constexpr (std::is_same_v<M, WriteRequest>) {
-    return message.is_strong || message.runs_scripts || needs_strong_bucket(message.kind);
-  } else {
-    return std::is_same_v<M, StrongRequest> || std::is_same_v<M, StrongReply> ||
-           std::is_same_v<M, PartitionPageRequest> || std::is_same_v<M, SlotPageRequest> ||
-           std::is_same_v<M, StrongPage>;
+std::uint8_t first_version_of_write(const WriteRequest& write) {
+  constexpr std::uint8_t kOperateSince = 7;
+  constexpr std::uint8_t kExecuteSince = 9;
+  if (write.is_strong || write.runs_scripts || needs_strong_bucket(write.kind)) {
+    return kStrongBucketsSince;
   }
+  if (write.kind == WriteKind::execute) return kExecuteSince;
+  return write.kind == WriteKind::operate ? kOperateSince : kWireVersionOldestReleased;
 }
 
 /// An older release would take an item for a plain key and place it in the wrong slot.
 template <typename M>
 bool needs_collections(const M& message) {
   if constexpr (requires { message.head.bucket; }) {
-    return std::is_same_v<M, ItemRangeRequest> || is_item_keyspace(message.head.bucket);
+    return is_item_keyspace(message.head.bucket);
   } else if constexpr (requires { message.envelope; }) {
-    return std::is_same_v<M, ReplicaItemRange> || is_item_keyspace(message.envelope.bucket);
+    return is_item_keyspace(message.envelope.bucket);
   } else if constexpr (requires { message.bucket; }) {
     return is_item_keyspace(message.bucket);
   } else if constexpr (std::is_same_v<M, MultiGet>) {
@@ -156,7 +155,7 @@ bool needs_collections(const M& message) {
   } else if constexpr (std::is_same_v<M, LeafRequest>) {
     return !message.part.first.empty();
   } else {
-    return std::is_same_v<M, ItemRangeReply> || std::is_same_v<M, ReplicaItemPage>;
+    return false;
   }
 }
 
@@ -245,37 +244,11 @@ Status FrameReader::add_part(const Header& header, BytesView body) {
 }
 
 std::uint8_t first_version_of(const Body& body) {
-  return visit_message(
-      [](const auto& message) -> std::uint8_t {
-        using M = std::decay_t<decltype(message)>;
-        if (std::is_same_v<M, HealthReport> || std::is_same_v<M, TransferNotice> ||
-            std::is_same_v<M, WriteNotice>) {
-          return kHealthSince;
-        }
-        if (needs_strong_buckets(message)) return kStrongBucketsSince;
-        if (std::is_same_v<M, PeerCall> || std::is_same_v<M, PeerAnswer>) return kPeerCallsSince;
-        if (std::is_same_v<M, WatchRequest> || std::is_same_v<M, WatchNotice>) return kWatchesSince;
-        if (needs_collections(message)) return kCollectionsSince;
-        if constexpr (std::is_same_v<M, WriteRequest>) {
-          if (message.kind == WriteKind::execute) return 9;
-          if (message.kind == WriteKind::operate) return 7;
-          return message.kind == WriteKind::merge ? 3 : kWireVersionOldest;
-        }
-        const bool is_of_7 = std::is_same_v<M, ProgressNotice> ||
-                             std::is_same_v<M, ReplicaMultiPut> ||
-                             std::is_same_v<M, ReplicaMultiPutReply>;
-        if (is_of_7) return 7;
-        if (std::is_same_v<M, ClockReading>) return 6;
-        const bool is_of_5 = std::is_same_v<M, MultiGet> || std::is_same_v<M, MultiGetReply> ||
-                             std::is_same_v<M, ReplicaMultiGet> ||
-                             std::is_same_v<M, ReplicaMultiGetReply>;
-        if (is_of_5) return 5;
-        const bool is_of_3 = std::is_same_v<M, ScanRequest> || std::is_same_v<M, ScanReply> ||
-                             std::is_same_v<M, ReplicaScan> || std::is_same_v<M, ReplicaScanPage> ||
-                             std::is_same_v<M, BackupRequest> || std::is_same_v<M, BackupReply>;
-        return is_of_3 ? 3 : kWireVersionOldest;
-      },
-      body);
+  const auto* write = get_if<WriteRequest>(&body);
+  const std::uint8_t first = write != nullptr ? first_version_of_write(*write) : row_of(body).since;
+  if (first >= kCollectionsSince) return first;
+  const auto names_item = [](const auto& message) { return needs_collections(message); };
+  return visit_message(names_item, body) ? kCollectionsSince : first;
 }
 
 bool encode_message(const Message& message, Bytes& out, std::size_t bytes_max,

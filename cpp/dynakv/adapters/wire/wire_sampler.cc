@@ -98,9 +98,9 @@ Message MessageSampler::message(std::size_t index) {
   Message made;
   made.id = static_cast<RequestId>(random_.next());
   switch (index) {
-#define DYNAKV_EMPLACE(type, number, who, too_large) \
-  case kKindOf<type>:                                \
-    made.body.emplace<type>();                       \
+#define DYNAKV_EMPLACE(type, ...) \
+  case kKindOf<type>:             \
+    made.body.emplace<type>();    \
     break;
     DYNAKV_MESSAGES(DYNAKV_EMPLACE)
 #undef DYNAKV_EMPLACE

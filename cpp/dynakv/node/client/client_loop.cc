@@ -385,8 +385,7 @@ void ClientLoop::cancel_started(const Batch::Parts& parts) {
 
 void ClientLoop::perform_effects() {
   std::vector<Effect> effects = out_.take();
-  gather_gets(effects,
-              [this](const NodeId& node) { return links_.peers().knows(node, Body(MultiGet())); });
+  gather_gets(effects);
   for (Effect& effect : effects) {
     if (auto* to_send = std::get_if<Send>(&effect)) {
       send(*to_send);

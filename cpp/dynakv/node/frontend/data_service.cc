@@ -208,7 +208,7 @@ void DataService::advance() {
   peers_.advance();
   while (!out_.empty()) {
     std::vector<Effect> effects = out_.take();
-    gather_gets(effects, [](const NodeId&) { return true; });
+    gather_gets(effects);
     for (Effect& effect : effects) perform(effect);
   }
 }

@@ -8,13 +8,6 @@
 #include "dynakv/protocol/messages/membership/layout_messages.h"
 
 namespace dynakv {
-namespace {
-
-/// The first wire versions that can carry a layout with users, and one with passwords.
-constexpr std::uint8_t kUsersSince = 3;
-constexpr std::uint8_t kPasswordsSince = 4;
-
-}  // namespace
 
 Status AccessControl::load_certificates() {
   if (options_.tls.empty()) return {};
@@ -56,15 +49,6 @@ Status AccessControl::authorize(const Layout* layout, const ClientProof& proof, 
       return fail(ErrorCode::invalid_argument,
                   "some nodes run an older release that cannot drop or clear buckets; upgrade "
                   "them first");
-    }
-    const std::uint8_t since = has_passwords(change->layout) ? kPasswordsSince
-                               : has_users(change->layout)   ? kUsersSince
-                                                             : kWireVersionOldest;
-    if (links.peers().lowest_version() < since) {
-      return fail(ErrorCode::invalid_argument,
-                  "some nodes run an older release that does not support " +
-                      std::string(since == kUsersSince ? "users" : "passwords") +
-                      "; upgrade them first");
     }
     if (layout != nullptr) {
       if (Status known = check_members_support(*change, *layout, links); !known) return known;

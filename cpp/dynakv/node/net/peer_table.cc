@@ -73,18 +73,10 @@ bool PeerTable::is_client_before(std::uint8_t version, const NodeId& id) const {
   return peer != nullptr && peer->is_client && peer->wire_version < version;
 }
 
-std::uint8_t PeerTable::lowest_version() const {
+std::uint8_t PeerTable::lowest_version_seen() const {
   std::uint8_t lowest = own_version_;
   for (const auto& [id, peer] : peers_) {
-    if (peer.up) lowest = std::min(lowest, peer.wire_version);
-  }
-  return lowest;
-}
-
-std::uint8_t PeerTable::lowest_version_seen() const {
-  std::uint8_t lowest = lowest_version();
-  for (const auto& [id, peer] : peers_) {
-    if (peer.is_client || peer.wire_version == kWireVersionOldest) continue;
+    if (!peer.up && (peer.is_client || peer.wire_version == kWireVersionOldest)) continue;
     lowest = std::min(lowest, peer.wire_version);
   }
   return lowest;

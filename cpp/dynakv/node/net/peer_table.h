@@ -61,12 +61,10 @@ class PeerTable {
   /// False: the peer runs an older release, which has no such message.
   bool knows(const NodeId& id, const Body& body) const {
     const std::uint8_t first = first_version_of(body);
-    return first == kWireVersionOldest || first <= version_with(id);
+    return first == kWireVersionOldestReleased || first <= version_with(id);
   }
   bool is_client_before(std::uint8_t version, const NodeId& id) const;
-  /// The lowest that any node speaks to which this side is connected.
-  std::uint8_t lowest_version() const;
-  /// The same, but also of nodes that are down now and have said their version before.
+  /// The lowest that any connected peer speaks, or a node that has said its version before.
   std::uint8_t lowest_version_seen() const;
 
  private:

@@ -54,7 +54,7 @@ void unite(std::vector<Effect>& effects, const Gathering& gathering) {
 
 }  // namespace
 
-void gather_gets(std::vector<Effect>& effects, const KnowsMultiGet& knows, std::size_t count_min) {
+void gather_gets(std::vector<Effect>& effects, std::size_t count_min) {
   std::vector<Gathering> gatherings;
   for (std::size_t place = 0; place < effects.size(); ++place) {
     const GetRequest* get = get_in(effects[place]);
@@ -74,10 +74,7 @@ void gather_gets(std::vector<Effect>& effects, const KnowsMultiGet& knows, std::
     }
   }
   for (const Gathering& gathering : gatherings) {
-    const bool is_worth_it = gathering.others.size() + 1 >= count_min;
-    if (is_worth_it && knows(std::get<Send>(effects[gathering.first]).to.front())) {
-      unite(effects, gathering);
-    }
+    if (gathering.others.size() + 1 >= count_min) unite(effects, gathering);
   }
   std::erase_if(effects, [](const Effect& effect) {
     const auto* send = std::get_if<Send>(&effect);

@@ -3,19 +3,14 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <vector>
 
 #include "dynakv/protocol/machine/outbox.h"
 
 namespace dynakv {
 
-/// Whether the node's release knows MultiGet.
-using KnowsMultiGet = std::function<bool(const NodeId&)>;
-
 /// Puts gets that go to one node on the same terms into one message, if there are `count_min` of
 /// them. All other effects stay as they are, and in their order.
-void gather_gets(std::vector<Effect>& effects, const KnowsMultiGet& knows,
-                 std::size_t count_min = 2);
+void gather_gets(std::vector<Effect>& effects, std::size_t count_min = 2);
 
 }  // namespace dynakv

@@ -137,8 +137,8 @@ void dispatch(M& machine, Now now, Incoming incoming, Outbox& out) {
   };
   Body& body = incoming.message.body;
   switch (body.index()) {
-#define DYNAKV_OFFER(type, number, who, too_large) \
-  case kKindOf<type>:                              \
+#define DYNAKV_OFFER(type, ...) \
+  case kKindOf<type>:           \
     return offer(static_cast<type*>(body.data()));
     DYNAKV_MESSAGES(DYNAKV_OFFER)  // NOLINT(bugprone-macro-parentheses)
 #undef DYNAKV_OFFER

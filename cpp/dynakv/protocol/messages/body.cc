@@ -28,7 +28,7 @@ constexpr BodyOperations body_operations() {
 }
 
 constexpr std::array kBodyOperations = {
-#define DYNAKV_BODY_OPERATIONS(type, number, who, too_large) body_operations<type>(),
+#define DYNAKV_BODY_OPERATIONS(type, ...) body_operations<type>(),
     DYNAKV_MESSAGES(DYNAKV_BODY_OPERATIONS)
 #undef DYNAKV_BODY_OPERATIONS
 };

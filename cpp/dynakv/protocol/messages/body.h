@@ -18,15 +18,15 @@ using BodyKind = std::size_t;
 
 namespace detail {
 enum class MessageIndex : std::uint8_t {
-#define DYNAKV_MESSAGE_INDEX(type, number, who, too_large) type,
+#define DYNAKV_MESSAGE_INDEX(type, ...) type,
   DYNAKV_MESSAGES(DYNAKV_MESSAGE_INDEX)
 #undef DYNAKV_MESSAGE_INDEX
 };
 
 template <typename M>
 inline constexpr BodyKind kIndexOf = kMessageRows.size();
-#define DYNAKV_INDEX_OF(type, number, who, too_large) \
-  template <>                                         \
+#define DYNAKV_INDEX_OF(type, ...) \
+  template <>                      \
   inline constexpr BodyKind kIndexOf<type> = static_cast<BodyKind>(MessageIndex::type);
 DYNAKV_MESSAGES(DYNAKV_INDEX_OF)
 #undef DYNAKV_INDEX_OF

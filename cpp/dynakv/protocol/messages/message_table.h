@@ -47,83 +47,85 @@ enum class TooLarge : std::uint8_t {
 };
 
 // clang-format off
-/// X(message, its number, who may send it, what becomes of one that cannot be sent)
-#define DYNAKV_MESSAGES(X)                                                    \
-  X(Hello,            1, anybody,           fits)                             \
-  X(Refusal,          2, anybody,           fits)                             \
-  X(GetRequest,      16, clients_and_nodes, fails_request)                    \
-  X(GetReply,        17, nodes,             becomes_error_reply)              \
-  X(WriteRequest,    18, clients_and_nodes, fails_request)                    \
-  X(WriteReply,      19, nodes,             becomes_error_reply)              \
-  X(ErrorReply,      20, nodes,             becomes_error_reply)              \
-  X(ClockReading,    21, nodes,             fits)                             \
-  X(ReplicaGet,      32, members,           fails_replica_request)            \
-  X(ReplicaGetReply, 33, nodes,             becomes_replica_error)            \
-  X(ReplicaPut,      34, members,           fails_replica_request)            \
-  X(ReplicaPutReply, 35, nodes,             becomes_replica_error)            \
-  X(ReplicaError,    36, nodes,             fits)                             \
-  X(HintPut,         37, members,           fails_replica_request)            \
-  X(HintGet,         38, members,           fails_replica_request)            \
-  X(RecoveryRequest, 39, members,           fails_replica_request)            \
-  X(RecoveryPage,    40, nodes,             becomes_replica_error)            \
-  X(TreeRequest,     41, members,           fails_replica_request)            \
-  X(TreeReply,       42, nodes,             becomes_replica_error)            \
-  X(LeafRequest,     43, members,           fails_replica_request)            \
-  X(LeafPage,        44, nodes,             becomes_replica_error)            \
-  X(ReapRequest,     45, members,           fails_replica_request)            \
-  X(ReapReply,       46, nodes,             becomes_replica_error)            \
-  X(LayoutRequest,   48, clients_and_nodes, fits)                             \
-  X(LayoutReply,     49, nodes,             fits)                             \
-  X(StatusRequest,   50, clients_and_nodes, fits)                             \
-  X(StatusReply,     51, nodes,             becomes_error_reply)              \
-  X(RangeRequest,    52, clients_and_nodes, fits)                             \
-  X(RangeReply,      53, nodes,             becomes_error_reply)              \
-  X(LayoutChange,    54, clients_and_nodes, fits)                             \
-  X(LayoutProposal,  55, members,           fits)                             \
-  X(LayoutVote,      56, nodes,             fits)                             \
-  X(HandoverRequest, 57, members,           fails_replica_request)            \
-  X(HandoverReply,   58, nodes,             becomes_replica_error)            \
-  X(RelayedPut,      59, members,           fits)                             \
-  X(ScanRequest,     60, clients_and_nodes, fails_request)                    \
-  X(ScanReply,       61, nodes,             becomes_error_reply)              \
-  X(ReplicaScan,     62, members,           fails_replica_request)            \
-  X(ReplicaScanPage, 63, nodes,             becomes_replica_error)            \
-  X(BackupRequest,   66, clients_and_nodes, fails_request)                    \
-  X(BackupReply,     67, nodes,             fits)                             \
-  X(MultiGet,        68, clients_and_nodes, fits)                             \
-  X(MultiGetReply,   69, nodes,             fits)                             \
-  X(ReplicaMultiGet, 70, members,           fails_replica_request)            \
-  X(ReplicaMultiGetReply, 71, nodes,        becomes_replica_error)            \
-  X(ItemRangeRequest, 80, clients_and_nodes, fails_request)                   \
-  X(ItemRangeReply,  81, nodes,             becomes_error_reply)              \
-  X(ReplicaItemRange, 82, members,          fails_replica_request)            \
-  X(ReplicaItemPage, 83, nodes,             becomes_replica_error)            \
-  X(ProgressNotice,  84, members,           fits)                             \
-  X(ReplicaMultiPut, 85, members,           fits)                             \
-  X(ReplicaMultiPutReply, 86, nodes,        fits)                             \
-  X(StrongRequest,   87, members,           fits)                             \
-  X(StrongReply,     88, nodes,             fits)                             \
-  X(PartitionPageRequest, 89, members,      fails_replica_request)            \
-  X(SlotPageRequest, 90, members,           fails_replica_request)            \
-  X(StrongPage,      91, nodes,             becomes_replica_error)            \
-  X(PeerCall,        92, nodes,             fits)                             \
-  X(PeerAnswer,      93, nodes,             fits)                             \
-  X(WatchRequest,    94, clients_and_nodes, fails_request)                    \
-  X(WatchNotice,     95, nodes,             fits)                             \
-  X(HealthReport,    96, nodes,             fits)                             \
-  X(TransferNotice,  97, clients_and_nodes, fits)                             \
-  X(WriteNotice,     98, nodes,             fits)                             \
-  X(GossipDigest,    64, nodes,             fits)                             \
-  X(GossipDelta,     65, nodes,             fits)
+/// X(message, its number, the wire version of the first release that has it, who may send it, what
+/// becomes of one that cannot be sent)
+#define DYNAKV_MESSAGES(X)                                                  \
+  X(Hello,                 1,  5, anybody,           fits)                  \
+  X(Refusal,               2,  5, anybody,           fits)                  \
+  X(GetRequest,           16,  5, clients_and_nodes, fails_request)         \
+  X(GetReply,             17,  5, nodes,             becomes_error_reply)   \
+  X(WriteRequest,         18,  5, clients_and_nodes, fails_request)         \
+  X(WriteReply,           19,  5, nodes,             becomes_error_reply)   \
+  X(ErrorReply,           20,  5, nodes,             becomes_error_reply)   \
+  X(ClockReading,         21,  6, nodes,             fits)                  \
+  X(ReplicaGet,           32,  5, members,           fails_replica_request) \
+  X(ReplicaGetReply,      33,  5, nodes,             becomes_replica_error) \
+  X(ReplicaPut,           34,  5, members,           fails_replica_request) \
+  X(ReplicaPutReply,      35,  5, nodes,             becomes_replica_error) \
+  X(ReplicaError,         36,  5, nodes,             fits)                  \
+  X(HintPut,              37,  5, members,           fails_replica_request) \
+  X(HintGet,              38,  5, members,           fails_replica_request) \
+  X(RecoveryRequest,      39,  5, members,           fails_replica_request) \
+  X(RecoveryPage,         40,  5, nodes,             becomes_replica_error) \
+  X(TreeRequest,          41,  5, members,           fails_replica_request) \
+  X(TreeReply,            42,  5, nodes,             becomes_replica_error) \
+  X(LeafRequest,          43,  5, members,           fails_replica_request) \
+  X(LeafPage,             44,  5, nodes,             becomes_replica_error) \
+  X(ReapRequest,          45,  5, members,           fails_replica_request) \
+  X(ReapReply,            46,  5, nodes,             becomes_replica_error) \
+  X(LayoutRequest,        48,  5, clients_and_nodes, fits)                  \
+  X(LayoutReply,          49,  5, nodes,             fits)                  \
+  X(StatusRequest,        50,  5, clients_and_nodes, fits)                  \
+  X(StatusReply,          51,  5, nodes,             becomes_error_reply)   \
+  X(RangeRequest,         52,  5, clients_and_nodes, fits)                  \
+  X(RangeReply,           53,  5, nodes,             becomes_error_reply)   \
+  X(LayoutChange,         54,  5, clients_and_nodes, fits)                  \
+  X(LayoutProposal,       55,  5, members,           fits)                  \
+  X(LayoutVote,           56,  5, nodes,             fits)                  \
+  X(HandoverRequest,      57,  5, members,           fails_replica_request) \
+  X(HandoverReply,        58,  5, nodes,             becomes_replica_error) \
+  X(RelayedPut,           59,  5, members,           fits)                  \
+  X(ScanRequest,          60,  5, clients_and_nodes, fails_request)         \
+  X(ScanReply,            61,  5, nodes,             becomes_error_reply)   \
+  X(ReplicaScan,          62,  5, members,           fails_replica_request) \
+  X(ReplicaScanPage,      63,  5, nodes,             becomes_replica_error) \
+  X(BackupRequest,        66,  5, clients_and_nodes, fails_request)         \
+  X(BackupReply,          67,  5, nodes,             fits)                  \
+  X(MultiGet,             68,  5, clients_and_nodes, fits)                  \
+  X(MultiGetReply,        69,  5, nodes,             fits)                  \
+  X(ReplicaMultiGet,      70,  5, members,           fails_replica_request) \
+  X(ReplicaMultiGetReply, 71,  5, nodes,             becomes_replica_error) \
+  X(ItemRangeRequest,     80,  7, clients_and_nodes, fails_request)         \
+  X(ItemRangeReply,       81,  7, nodes,             becomes_error_reply)   \
+  X(ReplicaItemRange,     82,  7, members,           fails_replica_request) \
+  X(ReplicaItemPage,      83,  7, nodes,             becomes_replica_error) \
+  X(ProgressNotice,       84,  7, members,           fits)                  \
+  X(ReplicaMultiPut,      85,  7, members,           fits)                  \
+  X(ReplicaMultiPutReply, 86,  7, nodes,             fits)                  \
+  X(StrongRequest,        87, 10, members,           fits)                  \
+  X(StrongReply,          88, 10, nodes,             fits)                  \
+  X(PartitionPageRequest, 89, 10, members,           fails_replica_request) \
+  X(SlotPageRequest,      90, 10, members,           fails_replica_request) \
+  X(StrongPage,           91, 10, nodes,             becomes_replica_error) \
+  X(PeerCall,             92, 10, nodes,             fits)                  \
+  X(PeerAnswer,           93, 10, nodes,             fits)                  \
+  X(WatchRequest,         94, 10, clients_and_nodes, fails_request)         \
+  X(WatchNotice,          95, 10, nodes,             fits)                  \
+  X(HealthReport,         96, 12, nodes,             fits)                  \
+  X(TransferNotice,       97, 12, clients_and_nodes, fits)                  \
+  X(WriteNotice,          98, 12, nodes,             fits)                  \
+  X(GossipDigest,         64,  5, nodes,             fits)                  \
+  X(GossipDelta,          65,  5, nodes,             fits)
 // clang-format on
 
-#define DYNAKV_DECLARE_MESSAGE(type, number, who, too_large) struct type;
+#define DYNAKV_DECLARE_MESSAGE(type, ...) struct type;
 DYNAKV_MESSAGES(DYNAKV_DECLARE_MESSAGE)
 #undef DYNAKV_DECLARE_MESSAGE
 
 struct MessageRow {
   std::string_view name;
   std::uint8_t number = 0;
+  std::uint8_t since = 0;
   std::uint8_t senders = 0;
   TooLarge too_large = TooLarge::fits;
 
@@ -134,8 +136,8 @@ struct MessageRow {
 
 /// Indexed by Body::index().
 inline constexpr std::array kMessageRows = {
-#define DYNAKV_MESSAGE_ROW(type, number, who, too_large) \
-  MessageRow{#type, number, senders::who, TooLarge::too_large},
+#define DYNAKV_MESSAGE_ROW(type, number, since, who, too_large) \
+  MessageRow{#type, number, since, senders::who, TooLarge::too_large},
     DYNAKV_MESSAGES(DYNAKV_MESSAGE_ROW)
 #undef DYNAKV_MESSAGE_ROW
 };

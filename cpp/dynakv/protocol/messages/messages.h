@@ -41,8 +41,8 @@ template <typename Visitor, typename B>
 requires std::same_as<std::remove_const_t<B>, Body>
 decltype(auto) visit_message(Visitor&& visitor, B& body) {
   switch (body.index()) {
-#define DYNAKV_VISIT(type, number, who, too_large) \
-  case kKindOf<type>:                              \
+#define DYNAKV_VISIT(type, ...) \
+  case kKindOf<type>:           \
     return visitor(*get_if<type>(&body));
     DYNAKV_MESSAGES(DYNAKV_VISIT)
 #undef DYNAKV_VISIT

@@ -11,5 +11,7 @@ namespace dynakv {
 /// out in the oldest one, and never change.
 inline constexpr std::uint8_t kWireVersion = 13;
 inline constexpr std::uint8_t kWireVersionOldest = 2;
+/// No release speaks a lower one, except in those two messages.
+inline constexpr std::uint8_t kWireVersionOldestReleased = 5;
 
 }  // namespace dynakv

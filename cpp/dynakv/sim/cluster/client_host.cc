@@ -72,7 +72,7 @@ void ClientHost::take_effects(Outbox& out) {
     world_.events().schedule_in({}, [this, watch] { setup_.on_woken(watch); });
   }
   std::vector<Effect> effects = out.take();
-  gather_gets(effects, setup_.knows_multi_get, setup_.gather_count_min);
+  gather_gets(effects, setup_.gather_count_min);
   for (Effect& effect : effects) {
     if (auto* message = std::get_if<Send>(&effect)) {
       world_.send(setup_.host, message->to, message->message);

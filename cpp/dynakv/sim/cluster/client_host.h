@@ -19,7 +19,6 @@ class ClientHost {
     ClientOptions options;
     RingSource rings;
     /// As in gather_gets().
-    KnowsMultiGet knows_multi_get;
     std::size_t gather_count_min = 2;
     std::function<void(Reply&&)> on_reply;
     std::function<void(WatchId)> on_woken;

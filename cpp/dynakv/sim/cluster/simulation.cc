@@ -144,9 +144,6 @@ int Simulation::add_client(const std::string& datacenter, ClientOptions options,
   if (!datacenter.empty()) options.prefer = datacenter;
   const int host = host_count();
   ClientHost::Setup setup{.host = host, .options = std::move(options), .rings = shared_ring()};
-  setup.knows_multi_get = [this](const NodeId& node) {
-    return first_version_of(MultiGet()) <= wire_version_of(host_of(node));
-  };
   // Clients here seldom read many keys at once. So every other one sends single gets in this way.
   setup.gather_count_min = client % 2 == 0 ? 1 : 2;
   setup.on_reply = [this, client](Reply&& reply) {

@@ -434,7 +434,7 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   if (releases.chance(limits.mixed_releases_percent, 100)) {
     for (int i = 0; i < plan.simulation.node_count; ++i) {
       const bool is_old = releases.chance(1, 2);
-      plan.simulation.wire_versions.push_back(is_old ? kWireVersionOldest : kWireVersion);
+      plan.simulation.wire_versions.push_back(is_old ? kWireVersionOldestReleased : kWireVersion);
     }
   }
   Random clears = random.stream("clears");

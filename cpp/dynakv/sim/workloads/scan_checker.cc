@@ -73,8 +73,7 @@ bool ScanChecker::take(const Reply& reply) {
 
 void ScanChecker::take_refusal(Scan scan, const Error& error) {
   // A refusal is an answer, but not of a healed cluster, unless too few nodes know anything.
-  const bool may_refuse = oracle_.has_lasting_damage() || plan_.exceeds_loss_budget ||
-                          !plan_.simulation.wire_versions.empty();  // older nodes know no scans
+  const bool may_refuse = oracle_.has_lasting_damage() || plan_.exceeds_loss_budget;
   if (!scan.is_last || may_refuse) return;
   if (++scan.refusals < kRefusalsMax) return go_on(std::move(scan), seconds(1));
   oracle_.report(

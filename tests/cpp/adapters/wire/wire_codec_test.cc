@@ -216,10 +216,10 @@ TEST(WireCodec, TheLastReleaseGetsWhatItKnows) {
   const GossipHead& head = get_as<GossipDigest>((*read)->body).head;
   EXPECT_EQ(head.layout, LayoutVersion{7});
   EXPECT_EQ(head.wall.milliseconds, 0);
-  EXPECT_EQ(first_version_of(digest), kWireVersionOldest);
-  EXPECT_EQ(first_version_of(ScanRequest{}), 3);
-  EXPECT_EQ(first_version_of(WriteRequest{.kind = WriteKind::merge}), 3);
-  EXPECT_EQ(first_version_of(MultiGet{}), 5);
+  EXPECT_EQ(first_version_of(digest), kWireVersionOldestReleased);
+  EXPECT_EQ(first_version_of(WriteRequest{.kind = WriteKind::merge}), kWireVersionOldestReleased);
+  EXPECT_EQ(first_version_of(WriteRequest{.kind = WriteKind::operate}), 7);
+  EXPECT_EQ(first_version_of(WriteRequest{.kind = WriteKind::execute}), 9);
   EXPECT_EQ(first_version_of(WatchRequest{}), 10);
   EXPECT_EQ(first_version_of(WatchNotice{}), 10);
 }
@@ -233,7 +233,7 @@ TEST(WireCodec, I23AMessageHasABoundedNumberOfGets) {
 }
 
 TEST(WireCodec, VersionTypeFlagsAndMagicAreCheckedFirst) {
-#define DYNAKV_TYPE_NUMBER(type, number, who, too_large) number,
+#define DYNAKV_TYPE_NUMBER(type, number, ...) number,
   const std::set<int> known{DYNAKV_MESSAGES(DYNAKV_TYPE_NUMBER)};
 #undef DYNAKV_TYPE_NUMBER
   const Bytes frame = encoded({RequestId{1}, LayoutRequest{}});

@@ -57,7 +57,7 @@ TEST(Upgrade, CollectionsAreRefusedBesideAnOlderNode) {
 
 TEST(Upgrade, GoesNodeByNodeWhileRequestsGoOn) {
   TestCluster cluster(3, StorageKind::rocksdb);
-  for (NodeOptions& node : cluster.options) node.wire_version = kWireVersionOldest;
+  for (NodeOptions& node : cluster.options) node.wire_version = kWireVersionOldestReleased;
   cluster.start();
   const auto client = cluster.client();
   std::set<Bytes> written;
@@ -71,7 +71,8 @@ TEST(Upgrade, GoesNodeByNodeWhileRequestsGoOn) {
   };
   write_some();
   std::set<Bytes> found;
-  EXPECT_NE(scan(*client, found).find("older release"), std::string::npos);
+  EXPECT_EQ(scan(*client, found), "");
+  EXPECT_EQ(found, written);
   for (std::size_t i = 0; i < 3; ++i) {
     cluster.options[i].wire_version = kWireVersion;
     cluster.restart(i);
@@ -85,7 +86,7 @@ TEST(Upgrade, GoesNodeByNodeWhileRequestsGoOn) {
   EXPECT_EQ(found, written);
 
   // And back again: nothing that the older release does not know was switched on.
-  cluster.options[1].wire_version = kWireVersionOldest;
+  cluster.options[1].wire_version = kWireVersionOldestReleased;
   cluster.restart(1);
   write_some();
 }

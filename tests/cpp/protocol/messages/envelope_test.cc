@@ -74,7 +74,7 @@ TEST(EnvelopeTest, TheSameLayoutIsAccepted) {
 }
 
 std::vector<Body> one_of_each() {
-#define DYNAKV_DEFAULT_MESSAGE(type, number, who, too_large) type(),
+#define DYNAKV_DEFAULT_MESSAGE(type, ...) type(),
   return {DYNAKV_MESSAGES(DYNAKV_DEFAULT_MESSAGE)};
 #undef DYNAKV_DEFAULT_MESSAGE
 }

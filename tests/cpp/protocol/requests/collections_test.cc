@@ -207,7 +207,7 @@ TEST(CollectionMessages, NoItemIsSentToAnOlderRelease) {
                            Body(ReapRequest{.items = {{.bucket = keyspace}}})}) {
     EXPECT_EQ(first_version_of(body), kCollectionsSince) << row_of(body).name;
   }
-  EXPECT_EQ(first_version_of(ReplicaPut{.envelope = {.bucket = "b"}}), kWireVersionOldest);
+  EXPECT_EQ(first_version_of(ReplicaPut{.envelope = {.bucket = "b"}}), kWireVersionOldestReleased);
 }
 
 TEST(CollectionMessages, NeedTheRightsOfTheirBucket) {

@@ -254,7 +254,7 @@ TEST(GatherGets, OnlyThoseOnTheSameTermsAndToOneNodeTravelTogether) {
   }
   send(first, {.head = {.bucket = "a", .key = "another R"}, .r = QuorumSize::all()});
   std::vector<Effect> effects = out.take();
-  gather_gets(effects, [&](const NodeId& node) { return node == first; });
+  gather_gets(effects);
   std::map<std::size_t, int> sizes;
   for (const Effect& effect : effects) {
     const Body& body = std::get<Send>(effect).message.body;
@@ -264,7 +264,7 @@ TEST(GatherGets, OnlyThoseOnTheSameTermsAndToOneNodeTravelTogether) {
     EXPECT_TRUE(many->terms.head.key.empty());
     EXPECT_EQ(to_number(many->gets[1].id), to_number(many->gets[0].id) + 4);
   }
-  EXPECT_EQ(sizes, (std::map<std::size_t, int>{{1, 5}, {2, 2}}));
+  EXPECT_EQ(sizes, (std::map<std::size_t, int>{{1, 3}, {2, 3}}));
 }
 
 }  // namespace
