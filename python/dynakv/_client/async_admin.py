@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial as partial_call
 from typing import Protocol
 
@@ -104,16 +104,28 @@ class AsyncAdmin:
         return await self._change(name, properties, timeout)
 
     async def drop_bucket(
-        self, name: str, *, force: bool = False, timeout: Seconds = 10.0
+        self,
+        name: str,
+        *,
+        force: bool = False,
+        timeout: Seconds = 10.0,
+        progress: Callable[[int, int], None] | None = None,
     ) -> ClearResult:
         """Permanently remove a bucket's keys and properties; see `Admin.drop_bucket`."""
-        return await self._clear(Clearing(self.layout, name, drop=True, force=force), timeout)
+        clearing = Clearing(self.layout, name, drop=True, force=force)
+        return await self._clear(clearing, timeout, progress)
 
     async def clear_bucket(
-        self, name: str, *, force: bool = False, timeout: Seconds = 10.0
+        self,
+        name: str,
+        *,
+        force: bool = False,
+        timeout: Seconds = 10.0,
+        progress: Callable[[int, int], None] | None = None,
     ) -> ClearResult:
         """Permanently remove all keys of a bucket; see `Admin.clear_bucket`."""
-        return await self._clear(Clearing(self.layout, name, drop=False, force=force), timeout)
+        clearing = Clearing(self.layout, name, drop=False, force=force)
+        return await self._clear(clearing, timeout, progress)
 
     async def accept_loss(self, name: str, *, timeout: Seconds = 10.0) -> Layout:
         """Let a strong bucket resume with the data that is left; see `Admin.accept_loss`."""
@@ -375,12 +387,16 @@ class AsyncAdmin:
         )
         return await run_cancellable(self._client._wakeup, work, on_progress)
 
-    async def _clear(self, clearing: Clearing, timeout: Seconds) -> ClearResult:
+    async def _clear(
+        self, clearing: Clearing, timeout: Seconds, progress: Callable[[int, int], None] | None
+    ) -> ClearResult:
         limit = as_seconds("timeout", timeout)
         await self._run(clearing.begin(), timeout)
         while True:
             if result := await self._run(clearing.poll(limit), timeout):
                 return result
+            if progress is not None:
+                progress(*clearing.progress)
             await self._client._wakeup.pause(clearing.interval)
 
     async def _compare(self, asking: Asking[Result], timeout: Seconds) -> Result:

@@ -18,11 +18,18 @@ from dynakv._common.exceptions import ClosedError, ConfigError, DynakvError
 from dynakv._common.lifecycle import close_at_exit, fill_standard_streams
 from dynakv._core import Member
 from dynakv._server.config import NodeConfig
-from dynakv._server.formation import check_not_second_cluster, rejoin_former_cluster
 from dynakv._server.memory_limits import check_machine_has
-from dynakv._server.removed_store import check_for_removal, return_as_spare
+from dynakv._server.removed_store import is_without_slots, retire_store
+from dynakv._server.second_cluster import (
+    check_not_second_cluster,
+    discard_stores,
+    record_refusal,
+    rejoin_remedy,
+)
 from dynakv._server.shards import check_node_directory, cluster_on_disk, machine_of
 from dynakv._server.status import NodeStatus, node_status
+
+_CONTACT_TIMEOUT_S = 2.0
 
 # Which running node of this process has which data directory.
 _directories: weakref.WeakValueDictionary[str, Node] = weakref.WeakValueDictionary()
@@ -142,8 +149,38 @@ class Node:
             _directories[directory] = self
         close_at_exit(self)
         if contacts:
-            check_for_removal(self)
+            self._check_for_removal()
         return self
+
+    def _check_for_removal(self) -> None:
+        """Allow a node that has just started with contact points to return as a spare.
+
+        If it owns no slots, it has probably left, so this waits briefly for a member's answer.
+        """
+        config, layout = self.config, self.layout
+        is_shard = machine_of(config.name) != config.name
+        if layout is None or is_shard or config.storage == "memory" or not config.rejoin:
+            return
+        self._layout_version_at_start = layout.version
+        if is_without_slots(layout, config.name):
+            with suppress(DynakvError):  # the node's failure stays
+                self._running().wait_ready(_CONTACT_TIMEOUT_S, 1)
+            self._return_as_spare()
+
+    def _return_as_spare(self) -> bool:
+        """Restart with a new store if the members have refused the node as removed, and say so.
+
+        A node that has followed a layout change since its start, as one does that leaves, stays
+        stopped. Raises `StorageError` if the former store cannot be moved.
+        """
+        if not isinstance(self.failure, ClosedError):
+            return False
+        if self.layout is None or self.layout.version != self._layout_version_at_start:
+            return False
+        self.stop()
+        retire_store(self.config)
+        self.start()
+        return True
 
     def _form(self, members: Mapping[str, str]) -> None:
         """Do what a start with these ``config.members`` does, now and at each restart."""
@@ -197,7 +234,7 @@ class Node:
             self._running().wait_ready(patience, peers)
         except (ClosedError, ConfigError):
             is_shard = machine_of(self.name) != self.name
-            if is_shard or not (return_as_spare(self) or rejoin_former_cluster([self])):
+            if is_shard or not (self._return_as_spare() or rejoin_former_cluster([self])):
                 raise
             self._running().wait_ready(max(0.001, end - monotonic()), peers)
 
@@ -337,3 +374,45 @@ class Node:
             return f"<Node {self.config.name!r} not started>"
         state = f"at {self._address}" if self.running else "stopped"
         return f"<Node {self.config.name!r} {state}>"
+
+
+def rejoin_former_cluster(nodes: Sequence[Node]) -> bool:
+    """Restart the nodes of a machine empty if one has stopped for its former cluster.
+
+    Returns
+    -------
+    bool
+        Whether they were restarted.
+
+    Raises
+    ------
+    ConfigError
+        If their second cluster has accepted writes, or ``rejoin`` is off. They are stopped then.
+    """
+    yielded = next((node for node in nodes if node._former_cluster), None)
+    if yielded is None:
+        return False
+    contacts, second = yielded._former_cluster, _cluster_of(yielded)
+    affected = [node for node in nodes if _cluster_of(node) in (second, None)]
+    for node in affected:
+        node.stop()
+    own = {node.address for node in affected}
+    contacts = [address for address in contacts if address not in own]
+    has_writes = not all(node._known().is_discardable for node in affected)
+    on_disk = [node for node in affected if node.config.storage != "memory"]
+    if has_writes or not yielded.config.rejoin:
+        error = ConfigError(rejoin_remedy(yielded.config, contacts[0], has_writes=has_writes))
+        for node in affected:
+            node._refusal = error
+        for node in on_disk:
+            record_refusal(node.config, node.address, error)
+        raise error
+    discard_stores([Path(node.config.data_dir) for node in on_disk])
+    for node in affected:
+        node._start_rejoining(contacts)
+    return True
+
+
+def _cluster_of(node: Node) -> str | None:
+    layout = node.layout
+    return None if layout is None else str(layout.cluster)

@@ -10,64 +10,15 @@ from __future__ import annotations
 import shutil
 import tempfile
 import time
-from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from dynakv._common.build import open_stored_copies
-from dynakv._common.exceptions import ClosedError, DynakvError, StorageError
+from dynakv._common.exceptions import DynakvError, StorageError
 from dynakv._core import Layout
 from dynakv._server.config import NodeConfig
-from dynakv._server.shards import machine_of
 from dynakv._system.files import sync_directory
 
-if TYPE_CHECKING:
-    from dynakv._server.node import Node
-
 _KEPT_PREFIX = "removed-"
-_CONTACT_TIMEOUT_S = 2.0
-
-
-def check_for_removal(node: Node) -> None:
-    """Allow a node that has just started with contact points to `return_as_spare`.
-
-    If it owns no slots, it has probably left, so this waits briefly for a member's answer.
-    """
-    config, layout = node.config, node.layout
-    is_shard = machine_of(config.name) != config.name
-    if layout is None or is_shard or config.storage == "memory" or not config.rejoin:
-        return
-    node._layout_version_at_start = layout.version
-    if _is_without_slots(layout, config.name):
-        with suppress(DynakvError):  # the node's failure stays
-            node._running().wait_ready(_CONTACT_TIMEOUT_S, 1)
-        return_as_spare(node)
-
-
-def return_as_spare(node: Node) -> bool:
-    """Restart a node with a new store if the members have refused it as removed.
-
-    A node that has followed a layout change since its start, as one does that leaves, stays
-    stopped.
-
-    Returns
-    -------
-    bool
-        Whether it was restarted.
-
-    Raises
-    ------
-    StorageError
-        If the former store cannot be moved.
-    """
-    if not isinstance(node.failure, ClosedError):
-        return False
-    if node.layout is None or node.layout.version != node._layout_version_at_start:
-        return False
-    node.stop()
-    _retire_store(node.config)
-    node.start()
-    return True
 
 
 def kept_stores(config: NodeConfig) -> list[Path]:
@@ -77,10 +28,8 @@ def kept_stores(config: NodeConfig) -> list[Path]:
     return sorted(store.parent for store in Path(config.data_dir).glob(f"{_KEPT_PREFIX}*/db"))
 
 
-def removal_notice(node: Node) -> str:
+def removal_notice(config: NodeConfig) -> str:
     """Describe the end of a node that has stopped because it is no longer a member."""
-    node.stop()  # which waits until the store is closed
-    config = node.config
     if config.storage == "memory" or _has_handed_over(config):
         return f"{config.name} has left the cluster after handing over its data"
     return (
@@ -98,7 +47,7 @@ def _has_handed_over(config: NodeConfig) -> bool:
     try:
         store = open_stored_copies(config.data_dir)
         return (
-            _is_without_slots(store.layout, config.name)
+            is_without_slots(store.layout, config.name)
             and not store.next(1)
             and not any(store.next_hints(owner, 1) for owner in store.hint_owners())
         )
@@ -106,13 +55,13 @@ def _has_handed_over(config: NodeConfig) -> bool:
         return False
 
 
-def _is_without_slots(layout: Layout, name: str) -> bool:
+def is_without_slots(layout: Layout, name: str) -> bool:
     if all(member.name != name for member in layout.members):
         return True
     return layout.stage == "leaving" and not layout.slots_owned().get(name)
 
 
-def _retire_store(config: NodeConfig) -> None:
+def retire_store(config: NodeConfig) -> None:
     """Erase the store or set it aside. The snapshots and all other files stay where they are."""
     directory = Path(config.data_dir)
     store = directory / "db"

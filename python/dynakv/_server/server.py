@@ -21,9 +21,7 @@ from dynakv._common.exceptions import ClosedError, ConfigError, DynakvError
 from dynakv._core import Member
 from dynakv._server.allocator import release_large_blocks
 from dynakv._server.config import NodeConfig
-from dynakv._server.formation import rejoin_former_cluster
-from dynakv._server.node import Node
-from dynakv._server.removed_store import return_as_spare
+from dynakv._server.node import Node, rejoin_former_cluster
 
 PARENT_CHECK_S = 1.0
 
@@ -96,7 +94,7 @@ def main(answers: int) -> int:
         ports = {"http": node.http_address, "resp": node.resp_address}
         _answer(answers, {"member": node.member.to_fields(), "pid": os.getpid(), **ports})
         for line in lines:
-            if isinstance(node.failure, ClosedError) and not return_as_spare(node):
+            if isinstance(node.failure, ClosedError) and not node._return_as_spare():
                 return 0  # it has left the cluster
             with suppress(DynakvError):  # the next request gets the node's failure
                 rejoin_former_cluster([node])

@@ -14,9 +14,10 @@ import typer
 import dynakv
 from dynakv._common.build import require_disks
 from dynakv._server.allocator import release_large_blocks
-from dynakv._server.formation import form_cluster, join_other_shards, rejoin_former_cluster
+from dynakv._server.formation import form_cluster, join_other_shards
 from dynakv._server.memory_limits import check_machine_has, memory_warning
-from dynakv._server.removed_store import kept_stores, removal_notice, return_as_spare
+from dynakv._server.node import rejoin_former_cluster
+from dynakv._server.removed_store import kept_stores, removal_notice
 from dynakv.cli._errors import reports_errors
 from dynakv.cli._node_settings import (
     RESP_CONSISTENCY_HELP,
@@ -359,7 +360,8 @@ def serve(
         for node in nodes:
             if isinstance(node.failure, dynakv.ClosedError):
                 with unheard_is_fine():
-                    say(removal_notice(node), stderr=as_json)
+                    node.stop()  # which waits until the store is closed
+                    say(removal_notice(node.config), stderr=as_json)
             elif node.failure is not None:
                 raise node.failure
 
@@ -376,7 +378,7 @@ def _watch(nodes: list[dynakv.Node], stop: threading.Event, announce: Callable[[
     while not stop.wait(LOOK_EVERY_S):
         if not go_on():
             is_announced = False
-            if return_as_spare(nodes[0]):
+            if nodes[0]._return_as_spare():
                 continue
             if not rejoin_former_cluster(nodes):
                 return
