@@ -55,7 +55,13 @@ spec:
       # On shutdown, a node first replicates the writes that only it holds.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
-      securityContext: {runAsNonRoot: true, runAsUser: 7400, runAsGroup: 7400, fsGroup: 7400}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7400
+        runAsGroup: 7400
+        fsGroup: 7400
+        # Otherwise each start would change the group and mode of every file.
+        fsGroupChangePolicy: OnRootMismatch
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -70,6 +76,8 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             # Used by `serve` and by commands run with `kubectl exec`.
             - {name: DYNAKV_TLS, value: /tls}
           args:
@@ -81,6 +89,8 @@ spec:
             - --http=0.0.0.0:7480
             - --http-api
             - --resp=0.0.0.0:6379
+            # Sentinel clients verify this name.
+            - --resp-advertise=$(POD_NAME).dynakv.$(POD_NAMESPACE).svc:6379
             # Job queues need lists and transactions, which only strong databases have.
             - --resp-consistency=strong
             - --log-format=json
@@ -101,14 +111,19 @@ spec:
             exec:
               command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
                 --key tls.key "https://$POD_NAME:7480/health/ready?allow=full"']
+          # A large volume can take minutes to open after a crash.
+          startupProbe:
+            periodSeconds: 2
+            failureThreshold: 900
+            timeoutSeconds: 5
+            exec: &live
+              command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
+                --key tls.key https://$POD_NAME:7480/health/live']
           livenessProbe:
-            initialDelaySeconds: 30
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-            exec:
-              command: [sh, -c, 'cd $DYNAKV_TLS && curl -fsS --cacert ca.crt --cert tls.crt
-                --key tls.key https://$POD_NAME:7480/health/live']
+            exec: *live
           resources:
             requests: {cpu: "1", memory: 1Gi}
             limits: {memory: 2Gi}

@@ -43,8 +43,8 @@ while true; do
   read -r allowed covered <<<"$budget"
   [[ -n $remaining ]] || ((allowed == 0)) || break
   for pod in $remaining; do
-    # After kubectl apply, ready spares count as members until the controller has noticed.
-    if ((allowed <= 1)) && [[ $evicted != *$pod* ]] && evict "${pod%:*}" "${pod#*:}"; then
+    # A new budget covers no pod until the controller has set its selector.
+    if ((allowed <= 1 && covered > 0)) && [[ $evicted != *$pod* ]] && evict "${pod%:*}" "${pod#*:}"; then
       evicted+=" $pod"
       say "restarting ${pod%:*}"
     fi

@@ -63,11 +63,10 @@ metadata:
   name: dynakv
   namespace: dynakv
 spec:
-  # The controller sets minAvailable, and narrows the selector to the members.
+  # The controller sets minAvailable, and a selector for the members. A selector here would conflict
+  # with that in a server-side apply.
   # A pod that is not ready may need a restart to become so.
   unhealthyPodEvictionPolicy: AlwaysAllow
-  selector:
-    matchLabels: {app: dynakv}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -91,7 +90,13 @@ spec:
       # On shutdown, a node first replicates the writes that only it holds.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
-      securityContext: {runAsNonRoot: true, runAsUser: 7400, runAsGroup: 7400, fsGroup: 7400}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7400
+        runAsGroup: 7400
+        fsGroup: 7400
+        # Otherwise each start would change the group and mode of every file.
+        fsGroupChangePolicy: OnRootMismatch
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

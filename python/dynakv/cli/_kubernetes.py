@@ -90,10 +90,11 @@ class KubernetesPlatform(Platform):
                 return
             raise
         pods = [f"{self.prefix}{number}" for number in range(count)]
-        selected = [each.values for each in spec.selector.match_expressions or ()]
+        expressions = spec.selector and spec.selector.match_expressions
+        selected = [each.values for each in expressions or ()]
         if spec.max_unavailable is None and (spec.min_available, selected) != (count - 1, [pods]):
             members = {"key": _POD_NAME_LABEL, "operator": "In", "values": pods}
-            selector = {"matchLabels": spec.selector.match_labels, "matchExpressions": [members]}
+            selector = {"matchLabels": {"app": self._name}, "matchExpressions": [members]}
             change = {"spec": {"minAvailable": count - 1, "selector": selector}}
             _call(self._policy.patch_namespaced_pod_disruption_budget, *place, change)
 

@@ -136,6 +136,41 @@ def test_each_datacenter_has_a_master_of_its_own(wait_until):
         for datacenter in (0, 1):
             nodes = [node for node in owners_of_db0(cluster) if node % 2 == datacenter]
             wait_until(all_name(cluster, nodes, nodes[0]))
+            with redis.Redis(*host_and_port(cluster.resp_addresses[nodes[0]])) as asked:
+                listed = asked.execute_command("SENTINEL SENTINELS", "mymaster")
+            neighbour = host_and_port(cluster.resp_addresses[nodes[1]])
+            assert [(it["ip"], it["port"]) for it in listed] == [neighbour]
+
+
+def test_any_reader_hears_of_a_master_and_only_an_admin_can_name_one():
+    with dynakv.LocalCluster(1, storage="memory", resp=True, tls=True) as cluster:
+        admin = cluster.client().admin
+        admin.grant("client", "admin")
+        admin.grant("operator", "admin")
+        admin.grant("shop", "write", buckets="db0")
+        admin.grant("shop", "script", buckets="db0")
+        admin.grant("jobs", "read", buckets="db1")
+        admin.grant("stranger", "read", buckets="carts")
+
+        def login(user):
+            tls = {"ssl": True, "ssl_ca_certs": f"{cluster.tls}/ca.crt"}
+            address, password = host_and_port(cluster.resp_addresses[0]), admin.new_password(user)
+            return redis.Redis(*address, username=user, password=password, **tls)
+
+        with login("stranger") as stranger, pytest.raises(redis.exceptions.NoPermissionError):
+            stranger.execute_command("SUBSCRIBE", "+switch-master")
+        with login("jobs") as jobs, jobs.pubsub() as events, login("shop") as shop:
+            events.subscribe("+switch-master")
+            events.psubscribe("*")
+            kinds = [events.get_message(timeout=60)["type"] for _ in range(2)]
+            assert kinds == ["subscribe", "psubscribe"]
+            assert shop.publish("news", "of database 0") == 0
+            with pytest.raises(redis.exceptions.NoPermissionError):
+                shop.publish("+switch-master", "forged")
+            with pytest.raises(redis.ResponseError, match="cannot name a master"):
+                shop.eval("redis.call('publish', '+switch-master', 'forged')", 0)
+        with login("operator") as operator:
+            assert operator.publish("+switch-master", "by hand") == 0
 
 
 def test_a_setting_makes_each_node_name_itself():

@@ -60,6 +60,9 @@ class Caller {
 
   DataService& service() const { return *service_; }
   WallTime wall() const { return service_->now().wall; }
+  bool has(Right right, BytesView bucket) const {
+    return service_->check_right(proof, {right, bucket}).has_value();
+  }
   /// Throws unless the caller has the right.
   void require(Right right, BytesView bucket) const;
 

@@ -11,7 +11,6 @@
 namespace dynakv::resp {
 namespace {
 
-constexpr BytesView kSwitchChannel = "+switch-master";
 constexpr Duration kMasterPollInterval = milliseconds(250);
 /// An answer, or the lack of one, counts for this long. A poll can wait for kPeerCallTimeout.
 constexpr Duration kOfferLifetime = seconds(2);

@@ -46,8 +46,11 @@ void write_master(const Server& server, const std::optional<std::string>& master
                  reply);
 }
 
+/// Some clients go on to ask each of them, and another datacenter names another master.
 void write_sentinels(const Server& server, RespWriter& reply) {
-  const std::vector<Failover::Peer> others = other_sentinels(server);
+  const std::vector<NodeId> near = server.context.host.core().near_members(Slot{});
+  std::vector<Failover::Peer> others = other_sentinels(server);
+  std::erase_if(others, [&](const auto& peer) { return std::ranges::count(near, peer.id) == 0; });
   reply.array(others.size());
   for (const Failover::Peer& peer : others) {
     const std::string id = to_string(peer.id);

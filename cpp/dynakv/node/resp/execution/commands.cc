@@ -66,8 +66,17 @@ void drop_worker_in_outage(Session& session, const RequestFailed& failed, bool i
   throw ConnectionDropped();
 }
 
+bool reads_any_database(const Caller& caller) {
+  for (int index = 0; index < kDatabaseCount; ++index) {
+    if (caller.has(Right::read, bucket_of_database(index))) return true;
+  }
+  return false;
+}
+
 void require_rights(const Caller& caller, const Database& selected, const Command& command,
                     const Arguments& arguments) {
+  // A Sentinel connection selects no database. Each message is checked when it is delivered.
+  if (command.has(kListens) && command.has(kWhileSubscribed) && reads_any_database(caller)) return;
   const std::optional<Right> right = command.right();
   if (right) caller.require(*right, selected.bucket());
   for (int index = 0; right && command.has(kAllDatabases) && index < kDatabaseCount; ++index) {

@@ -12,6 +12,8 @@
 namespace dynakv::resp {
 
 inline constexpr std::size_t kChannelBytesMax = 1024;
+/// Sentinel clients move to the master that a message on this channel names.
+inline constexpr BytesView kSwitchChannel = "+switch-master";
 
 struct Publication {
   /// By SPUBLISH, whose channels are apart from the others.

@@ -90,6 +90,7 @@ Task<> unsubscribe(Call& call) {
 Task<> publish(Call& call) {
   const Publication message{call.command.has(kOfShardChannels),
                             Bytes(channel_argument(call.arguments[1])), call.arguments[2]};
+  if (message.channel == kSwitchChannel) call.session.caller.require(Right::admin, {});
   const std::uint64_t count = co_await publish_everywhere(call.session, std::span(&message, 1));
   call.reply.count(count);
 }

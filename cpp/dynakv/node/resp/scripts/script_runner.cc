@@ -183,6 +183,8 @@ void time_in_script(DataCall& call) {
 
 void publish_in_script(DataCall& call) {
   if (call.context == nullptr || !call.context->is_in_script) throw CommandError(kSyntaxError);
+  if (call.arguments[1] == kSwitchChannel)
+    throw CommandError("NOPERM scripts cannot name a master");
   CallContext& context = *call.context;
   context.publication_bytes +=
       2 * kBytesOverhead + call.arguments[1].size() + call.arguments[2].size();
