@@ -1,16 +1,11 @@
-// dynakv_bench: measures DynaKV, and compares its variants within one run.
+// dynakv_bench: the benchmarks and load generators in C++.
 //
-// Usage: dynakv_bench [--quick] [--rounds N] [--only NAME] [--json] [--keep FILE]
+// Usage: dynakv_bench load|large|wide [--quick] [--rounds N]
 //        dynakv_bench --work NAME COUNT        measures nothing (bench/workloads.h)
 //        dynakv_bench --drive ...              loads a running cluster (bench/client_load.h)
 //        dynakv_bench --drive-strong ...       the same for a strong bucket (bench/strong_load.h)
-//
-// Prints, for each row, the median and the range of N rounds (5): operations per second, CPU time
-// of the whole process for each operation, and the ratio of two variants by round. A goal that is
-// not reached is told, and is no failure. See PERFORMANCE.md §3.
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <string>
 #include <vector>
 
@@ -23,42 +18,25 @@
 namespace {
 
 using dynakv::bench::BenchOptions;
-using dynakv::bench::Report;
 
 [[noreturn]] void fail_with_usage(const std::string& why) {
   std::fprintf(stderr,
                "dynakv_bench: %s\n"
-               "usage: dynakv_bench [--quick] [--rounds N] [--only NAME] [--json] [--keep FILE]\n"
-               "  --quick        a tenth of the operations, and keeps rounds that others disturb\n"
-               "  --rounds N     rounds of each row, at least 1 (5); more decide a close goal\n"
-               "  --only NAME    rows whose names contain NAME, or just those of a list: put,get\n"
-               "  --json         one object with all rows, instead of text\n"
-               "  --keep FILE    writes that object there as well\n",
+               "usage: dynakv_bench load|large|wide [--quick] [--rounds N]\n"
+               "  --quick        a tenth of the operations\n"
+               "  --rounds N     rounds of each size of large, at least 1 (5)\n",
                why.c_str());
   std::exit(2);
 }
 
 BenchOptions parse(int argc, char** argv) {
   BenchOptions options;
-  options.command_line = "dynakv_bench";
-  for (int i = 1; i < argc; ++i) {
+  for (int i = 2; i < argc; ++i) {
     const std::string name = argv[i];
-    options.command_line += " " + name;
-    const auto value = [&]() -> std::string {
-      if (i + 1 == argc) fail_with_usage(name + " needs a value");
-      options.command_line += std::string(" ") + argv[i + 1];
-      return argv[++i];
-    };
     if (name == "--quick") {
       options.quick = true;
-    } else if (name == "--json") {
-      options.json = true;
-    } else if (name == "--keep") {
-      options.keep = value();
-    } else if (name == "--only") {
-      options.only = value();
-    } else if (name == "--rounds") {
-      options.rounds = std::atoi(value().c_str());
+    } else if (name == "--rounds" && i + 1 < argc) {
+      options.rounds = std::atoi(argv[++i]);
       if (options.rounds < 1) fail_with_usage("--rounds is at least 1");
     } else {
       fail_with_usage("unknown argument " + name);
@@ -86,18 +64,13 @@ int main(int argc, char** argv) {
     dynakv::bench::run_strong_load(std::vector<std::string>(argv + 2, argv + argc));
     return 0;
   }
-  Report report(parse(argc, argv));
+  const std::string name = argc > 1 ? argv[1] : "";
+  const auto run = name == "load"    ? dynakv::bench::run_load_rows
+                   : name == "large" ? dynakv::bench::run_large_rows
+                   : name == "wide"  ? dynakv::bench::run_wide_rows
+                                     : nullptr;
+  if (run == nullptr) fail_with_usage("no benchmark '" + name + "'");
   dynakv::bench::leave_nothing_when_interrupted();
-  report.begin();
-  dynakv::bench::run_cluster_rows(report);
-  dynakv::bench::run_option_rows(report);
-  dynakv::bench::run_shard_rows(report);
-  dynakv::bench::run_anti_entropy_rows(report);
-  dynakv::bench::run_move_rows(report);
-  dynakv::bench::run_load_rows(report);
-  dynakv::bench::run_large_rows(report);
-  dynakv::bench::run_overload_rows(report);
-  dynakv::bench::run_wide_rows(report);
-  report.end();
+  run(parse(argc, argv));
   return 0;
 }

@@ -14,11 +14,9 @@ import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from functools import partial
 from pathlib import Path
 
 import dynakv
-from paired import alternate, ratios, seconds_of, summary
 from peer_servers import free_ports, wait_for
 
 VALUE_BYTES = 20_000
@@ -31,8 +29,8 @@ BATCH = 200
 class Cluster:
     """Servers with default settings. The first `members` of them form the cluster."""
 
-    def __init__(self, stack: ExitStack, folder: Path, members: int, python: str) -> None:
-        self._stack, self._folder, self._python = stack, folder, python
+    def __init__(self, stack: ExitStack, folder: Path, members: int) -> None:
+        self._stack, self._folder = stack, folder
         self.addresses = [f"127.0.0.1:{port}" for port in free_ports(6)]
         listed = "".join(f'n{i} = "{self.addresses[i]}"\n' for i in range(members))
         for number in range(members):
@@ -47,7 +45,7 @@ class Cluster:
         own = f'name = "n{number}"\ndata_dir = "n{number}"\nlisten = "{self.addresses[number]}"\n'
         file.write_text(own + settings)
         process = subprocess.Popen(
-            [self._python, "-I", "-m", "dynakv", "serve", "-c", file],
+            [sys.executable, "-m", "dynakv", "serve", "-c", file],
             cwd=self._folder,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
@@ -62,23 +60,21 @@ class Cluster:
                 total += file.stat().st_blocks * 512
         return total
 
-    def put(self, numbers: Iterable[int], size: int = VALUE_BYTES) -> int:
+    def put(self, numbers: Iterable[int]) -> int:
         """Put incompressible values; return how many were refused."""
-        results = self.kv.put_many({f"k{number}": os.urandom(size) for number in numbers})
+        results = self.kv.put_many({f"k{number}": os.urandom(VALUE_BYTES) for number in numbers})
         return sum(isinstance(result, Exception) for result in results)
 
-    def load(self, count: int, size: int = VALUE_BYTES, first: int = 0) -> None:
-        for start in range(first, first + count, BATCH):
-            if self.put(range(start, start + BATCH), size):
+    def load(self, count: int) -> None:
+        for start in range(0, count, BATCH):
+            if self.put(range(start, start + BATCH)):
                 raise SystemExit("a put has failed")
 
 
 @contextmanager
-def cluster(
-    members: int, python: str = sys.executable, parent: str | None = None
-) -> Iterator[Cluster]:
+def cluster(members: int, parent: str | None = None) -> Iterator[Cluster]:
     with tempfile.TemporaryDirectory(dir=parent) as folder, ExitStack() as stack:
-        yield Cluster(stack, Path(folder), members, python)
+        yield Cluster(stack, Path(folder), members)
 
 
 def after_deletes() -> None:
@@ -117,28 +113,14 @@ def capacity() -> None:
     print(f"live data / disk at the first refusal: {full_at * VALUE_BYTES / SMALL_DISK_BYTES:.2f}")
 
 
-def put_rates(older: str) -> None:
-    def rate(python: str, count: int, size: int) -> float:
-        with cluster(3, python) as three:
-            return count / seconds_of(lambda: three.load(count, size))
-
-    for count, size in ((100_000, 100), (15_000, VALUE_BYTES)):
-        rates = alternate(
-            partial(rate, sys.executable, count, size), partial(rate, older, count, size), 5
-        )
-        print(f"puts of {size:,} bytes, against the last release: {summary(ratios(*rates))}")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("older", help="a Python that has the last release")
-    parser.add_argument("rows", nargs="*", help="deletes, growth, capacity or puts; default: all")
+    parser.add_argument("rows", nargs="*", help="deletes, growth or capacity; default: all")
     arguments = parser.parse_args()
     rows: dict[str, Callable[[], None]] = {
         "deletes": after_deletes,
         "growth": after_growth,
         "capacity": capacity,
-        "puts": partial(put_rates, arguments.older),
     }
     for name in arguments.rows or rows:
         rows[name]()

@@ -1,12 +1,10 @@
 """Counts the instructions of fixed workloads, and compares them with those that were kept.
 
-Usage: instructions.py dynakv_bench [--keep | --goals]
+Usage: instructions.py dynakv_bench [--keep]
 
 Valgrind counts the same on a busy machine as on an idle one. Each workload runs twice, with few
 operations and with many, so that what it needs to begin falls out. Figures depend on the compiler
 and its options: keep those of the dev preset on Debian 12, which `./dev test --all` compares with.
-That build checks each index into a list. The goals are for the build that users get, which does
-not: `--goals` compares with them instead.
 """
 
 from __future__ import annotations
@@ -37,7 +35,6 @@ WORKLOADS = {
     "simulated_seed": (0, 1),
 }
 TOLERANCE = 0.03
-GOALS = {"put_n1": 5_500, "get_n1": 3_500, "put_n3": 15_000, "get_n3": 8_000}
 
 
 def count(program: str, workload: str, operations: int) -> int:
@@ -69,19 +66,6 @@ def trees_share(found: dict[str, int]) -> float:
     return found["put_n3"] / found["put_n3_without_trees"] - 1
 
 
-def print_goals(found: dict[str, int]) -> None:
-    """Print the figures beside their goals."""
-
-    def verdict(value: float, goal: float) -> str:
-        return "reached" if value <= goal else "not reached"
-
-    print(f"instructions of one operation, with the benchmark's own; {toolchain()}")
-    for name, figure in found.items():
-        goal = f"  goal <= {GOALS[name]:,}: {verdict(figure, GOALS[name])}" if name in GOALS else ""
-        print(f"{name:<22}{figure:>14,}{goal}")
-    print(f"{'trees in a put':<22}{trees_share(found):>14.1%}")
-
-
 def main(program: str, *options: str) -> int:
     """Print the figures; 1 when one has changed too much."""
     if shutil.which("valgrind") is None:
@@ -90,9 +74,6 @@ def main(program: str, *options: str) -> int:
         found = dict(
             zip(WORKLOADS, pool.map(lambda name: each(program, name), WORKLOADS), strict=True)
         )
-    if "--goals" in options:
-        print_goals(found)
-        return 0
     kept = json.loads(KEPT.read_text()) if KEPT.exists() else {}
     here = toolchain()
     is_same = kept.get("toolchain") == here

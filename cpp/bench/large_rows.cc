@@ -20,7 +20,6 @@ namespace {
 constexpr std::uint64_t kLargeBytes = 2'000'000'000;
 /// Of the values in flight; at least eight of them.
 constexpr std::size_t kLargeBytesInFlight = 2u << 20;
-constexpr std::size_t kSizeWithGoals = 100'000;
 
 /// Bytes per second of one writer that syncs after every 4 MiB.
 double synced_write_rate(std::uint64_t total) {
@@ -156,17 +155,14 @@ void run_size(const BenchOptions& options, std::size_t value_bytes) {
     old_values.push_back(load.keys_with_old_values());
     replicas.stop();
   }
-  const auto goal = [&](double value) {
-    return value_bytes == kSizeWithGoals ? std::optional(value) : std::nullopt;
-  };
   std::printf("large: values of %zu B\n", value_bytes);
   tell_round_count(options.rounds);
   tell_rounds("synced writes of the disk, MB/s", disk, 0);
   tell_rounds("puts, MB/s of all replicas", rate, 0);
-  tell_rounds("ratio of the disk's rate to that", ratios_of(disk, rate), 2, goal(2));
+  tell_rounds("ratio of the disk's rate to that", ratios_of(disk, rate), 2);
   tell_rounds("median of puts, ms", median, 0);
   tell_rounds("p99 of puts, ms", p99, 0);
-  tell_rounds("write amplification", amplification, 2, goal(3));
+  tell_rounds("write amplification", amplification, 2);
   tell_rounds("disk space for each byte, WAL included", space, 2);
   tell_rounds("gets, MB/s", get_rate, 0);
   tell_rounds("p99 of gets, ms", get_p99, 0);
@@ -177,12 +173,8 @@ void run_size(const BenchOptions& options, std::size_t value_bytes) {
 
 }  // namespace
 
-void run_large_rows(Report& report) {
-  for (const std::size_t bytes : {std::size_t{10'000}, kSizeWithGoals, std::size_t{1} << 20}) {
-    const std::string& only = report.options().only;  // it takes minutes
-    if (only == "large" || only == "large_" + std::to_string(bytes))
-      run_size(report.options(), bytes);
-  }
+void run_large_rows(const BenchOptions& options) {
+  for (const std::size_t bytes : {10'000u, 100'000u, 1u << 20}) run_size(options, bytes);
 }
 
 }  // namespace dynakv::bench

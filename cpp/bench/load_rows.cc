@@ -20,11 +20,6 @@ constexpr std::size_t kSmallValueBytes = 100;
 constexpr int kParts = 30;
 constexpr int kLoaders = 4;
 constexpr std::size_t kLoadBatchKeys = 256;
-/// Rate of the first part against the last one; seconds until a restarted node has compared.
-constexpr double kSlowdownGoal = 1 / 0.6;
-constexpr double kComparedGoal = 30;
-/// The default memtables for objects, block cache, object cache and version map, in MiB.
-constexpr double kCachesMib = 4 * 64 + 64 + 64 + 32;
 
 void put(Client& client, std::uint64_t first, std::uint64_t last) {
   for (std::uint64_t next = first; next < last;) {
@@ -60,14 +55,13 @@ void tell_restart(Replicas& replicas, Replicas::End end, const char* what) {
   const double serves = replicas.restart(0, end);
   const double compared = serves + replicas.seconds_until_equal();
   std::printf("    %s serves again after %.1f s\n", what, serves);
-  tell("and was found equal to its peers after", compared, "s", kComparedGoal);
+  tell("and was found equal to its peers after", compared, "s");
 }
 
 }  // namespace
 
-void run_load_rows(Report& report) {
-  if (report.options().only != "load") return;  // it takes minutes
-  const std::uint64_t keys = report.options().count(30'000'000);
+void run_load_rows(const BenchOptions& options) {
+  const std::uint64_t keys = options.count(30'000'000);
   const double user_bytes = static_cast<double>(keys) * (kSmallValueBytes + 11) * Replicas::kCount;
   std::printf("load: three nodes take %llu keys of %zu B, 1,024 at a time\n",
               static_cast<unsigned long long>(keys), kSmallValueBytes);
@@ -87,10 +81,10 @@ void run_load_rows(Report& report) {
         part + 1, kParts, rates.back(), foreground.p99(), grown);
     std::fflush(stdout);
   }
-  tell("first part against the last", rates.front() / rates.back(), "x", kSlowdownGoal);
+  tell("first part against the last", rates.front() / rates.back(), "x");
   std::printf("    written for each byte of keys and values: %.1f; kept: %.2f\n",
               bytes_written() / user_bytes, bytes_in(replicas.stores()) / user_bytes);
-  tell("most memory of a node, beyond that at its start", memory_max, "MiB", kCachesMib);
+  tell("most memory of a node, beyond that at its start", memory_max, "MiB");
   std::printf("    of that, filters and indexes: %.0f MiB\n",
               static_cast<double>(replicas.sum_of("node.store_table_reader_bytes")) /
                   Replicas::kCount / (1u << 20));

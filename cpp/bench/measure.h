@@ -1,32 +1,10 @@
-// What one run of a benchmark measured, and how runs are compared.
-//
-// What: a sample (operations, wall time, CPU time of the whole process), medians with ranges, and
-// the CPU time that other processes used meanwhile.
-//
-// Why: figures drift from machine to machine and from minute to minute; the ratio of two samples
-// that were taken one after the other holds (PERFORMANCE.md §3).
+// Clocks, medians and quantiles.
 #pragma once
 
-#include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
 namespace dynakv::bench {
-
-struct Sample {
-  std::uint64_t operations = 0;
-  double wall_seconds = 0;
-  double cpu_us = 0;
-  /// Latencies, where they were measured; microseconds.
-  double p50_us = 0;
-  double p99_us = 0;
-  /// Cores that other processes used meanwhile; filled in by whoever runs the rounds.
-  double foreign_cores = 0;
-
-  double operations_per_second() const { return static_cast<double>(operations) / wall_seconds; }
-  double cpu_us_per_operation() const { return cpu_us / static_cast<double>(operations); }
-};
 
 struct Spread {
   double median = 0;
@@ -45,13 +23,6 @@ double wall_seconds_now();
 
 /// User and system time of this process with all its threads, microseconds.
 double cpu_us_of_process();
-
-/// User and system time of all other processes that are or were, kernel threads excepted (they
-/// work for whoever writes); seconds. Only differences mean something.
-double cpu_seconds_of_others();
-
-/// Times `work`, which does `operations` of them.
-Sample measure(std::uint64_t operations, const std::function<void()>& work);
 
 /// Keeps the optimiser from dropping what made `value`.
 template <typename T>

@@ -6,14 +6,12 @@ docs/benchmarks.md describes the method.
 from __future__ import annotations
 
 import resource
-import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 
 import dynakv
-from paired import summary
 from peer_servers import Servers
-from peers import VALUE, Load, wait_until_quiet
+from peers import VALUE
 from resp_load import (
     GET,
     KEY,
@@ -30,7 +28,10 @@ from tests.resp_client import RespClient, encode
 
 PIPELINE = 16
 IDLE_CONNECTIONS = 5000
-TAIL_SECONDS = 4
+SCRIPT = (
+    "redis.call('hset', KEYS[1], 'state', ARGV[1]) redis.call('expire', KEYS[1], 600) "
+    "return redis.call('incr', KEYS[2])"
+)
 
 
 def compare_rates(rounds: Rounds, kind: str, ours: Servers, theirs: Servers) -> None:
@@ -47,6 +48,20 @@ def compare_rates(rounds: Rounds, kind: str, ours: Servers, theirs: Servers) -> 
         )
 
 
+def compare_containers(rounds: Rounds, *stores: Servers) -> None:
+    """Print the rows that only a strong database has."""
+    for servers in stores:
+        with RespClient(servers.addresses[0]) as client:
+            digest = client.value("SCRIPT", "LOAD", SCRIPT)
+            client.value("RPUSH", "queue", *[VALUE] * 100)
+    for name, requests in [
+        ("LPUSH with RPOP", [encode("LPUSH", "queue", VALUE), encode("RPOP", "queue")]),
+        ("ZADD", [encode("ZADD", "scores", "######", KEY)]),
+        ("A script of three commands", [encode("EVALSHA", digest, 2, f"h{KEY}", f"n{KEY}", 1)]),
+    ]:
+        rounds.against_peer(f"{name}; strong", (stores[0], stores[1]), requests)
+
+
 def compare_http(rounds: Rounds, cluster: dynakv.LocalCluster) -> None:
     """Print the rows of HTTP against the Redis protocol."""
     redis = servers_of(cluster)
@@ -57,19 +72,6 @@ def compare_http(rounds: Rounds, cluster: dynakv.LocalCluster) -> None:
         ("HTTP PUT, against RESP", f"PUT {head}Content-Length: 100\r\n\r\n{VALUE}", SET),
     ]:
         rounds.compare(name, rounds.load(http, [request.encode()]), rounds.load(redis, [own]))
-
-
-def measure_tail(rounds: Rounds, name: str, servers: Servers, *, waits: bool = False) -> None:
-    """Print the latency of SET at half of the store's own maximum rate, with an open loop."""
-    rate = rounds.load(servers, [SET], waits=waits).run().rate / 2
-    load: Load = Rounds(1, TAIL_SECONDS).load(servers, [SET], waits=waits)
-    command = [load.command[0], "--rate", str(rate), *load.command[1:]]
-    rows = []
-    for _ in range(rounds.count):
-        wait_until_quiet(servers.pids)
-        rows.append(subprocess.check_output(command, input=load.requests).split()[1:])
-    p50, p99, p999 = (summary(list(map(float, each)), 1) for each in zip(*rows, strict=True))
-    print(f"{name} at {rate:,.0f} SET/s: p50 {p50}, p99 {p99}, p99.9 {p999} ms", flush=True)
 
 
 def measure_idle_memory() -> None:
@@ -87,7 +89,7 @@ def measure_idle_memory() -> None:
 
 def main() -> None:
     """Run the chosen parts."""
-    arguments = parse_arguments(__doc__, ["eventual", "strong", "http", "tail", "idle"])
+    arguments = parse_arguments(__doc__, ["eventual", "strong", "http", "idle"])
     rounds = Rounds(arguments.rounds, arguments.seconds)
     with peer() as valkey, our_cluster("eventual") as eventual, our_cluster("strong") as strong:
         ours = {"eventual": servers_of(eventual), "strong": servers_of(strong)}
@@ -95,12 +97,10 @@ def main() -> None:
         for kind, servers in ours.items():
             if kind in arguments.only:
                 compare_rates(rounds, kind, servers, valkey)
+        if "strong" in arguments.only:
+            compare_containers(rounds, ours["strong"], valkey)
         if "http" in arguments.only:
             compare_http(rounds, eventual)
-        if "tail" in arguments.only:
-            for kind, servers in ours.items():
-                measure_tail(rounds, f"DynaKV, {kind}", servers)
-            measure_tail(rounds, "Valkey", valkey, waits=True)
     if "idle" in arguments.only:
         measure_idle_memory()
 

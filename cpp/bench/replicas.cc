@@ -2,23 +2,12 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <filesystem>
 #include <stop_token>
 #include <utility>
 
-#include "dynakv/adapters/rocksdb/rocksdb_store.h"
 #include "dynakv/base/random.h"
-#include "dynakv/domain/object/object_format.h"
-#include "dynakv/protocol/storage/store_keys.h"
-#include "dynakv/protocol/storage/tombstone_slots.h"
-#include "bench/verdict.h"
 
 namespace dynakv::bench {
-namespace {
-
-constexpr std::size_t kObjectsPerStep = 1000;
-
-}  // namespace
 
 Bytes value_of(std::uint64_t number, std::size_t bytes) {
   constexpr std::size_t kPlaces = 4u << 20;  // far more than a compressor sees at a time
@@ -37,9 +26,8 @@ void wait_until(const char* what, const std::function<bool()>& condition) {
   }
 }
 
-void tell(const char* what, double value, const char* unit, double goal) {
-  std::printf("    %-58s %10.2f %-4s  goal <= %.2f: %s\n", what, value, unit, goal,
-              value <= goal ? "reached" : "not reached");
+void tell(const char* what, double value, const char* unit) {
+  std::printf("    %-58s %10.2f %s\n", what, value, unit);
   std::fflush(stdout);
 }
 
@@ -47,20 +35,10 @@ void tell_round_count(int rounds) {
   std::printf("    median [least .. most] of %d rounds\n", rounds);
 }
 
-void tell_rounds(const char* what, const std::vector<double>& values, int digits,
-                 std::optional<double> goal) {
+void tell_rounds(const char* what, const std::vector<double>& values, int digits) {
   const auto [median, least, most] = spread_of(values);
-  std::printf("    %-60s %8.*f [%.*f .. %.*f]", what, digits, median, digits, least, digits, most);
-  if (goal) {
-    const auto interval = median_interval(values);
-    std::printf("  goal <= %g: %s", *goal,
-                verdict_on({.value = *goal, .is_more_better = false}, interval));
-    if (interval) {
-      std::printf("\n      %-58s %8.*f .. %.*f", "its median, 90 % sure", digits, interval->low,
-                  digits, interval->high);
-    }
-  }
-  std::printf("\n");
+  std::printf("    %-60s %8.*f [%.*f .. %.*f]\n", what, digits, median, digits, least, digits,
+              most);
 }
 
 std::vector<double> ratios_of(std::vector<double> values, const std::vector<double>& others) {
@@ -132,59 +110,6 @@ double Replicas::restart(std::size_t node, End end) {
   return wall_seconds_now() - begun;
 }
 
-double Replicas::recover(std::size_t node) {
-  const std::string address = nodes_[node]->address();
-  require(nodes_[node]->stop().has_value(), "a node does not stop");
-  nodes_[node].reset();
-  std::filesystem::remove_all(directory_of(static_cast<int>(node)));
-  nodes_[node] = start(static_cast<int>(node), address);
-  // First the others must give the old node up.
-  wait_until("a wiped node has its id back",
-             [&] { return nodes_[node]->status().counters.at("rejoins") != 0; });
-  const double begun = wall_seconds_now();
-  wait_until("a wiped node has recovered", [&] { return !nodes_[node]->status().recovering; });
-  return wall_seconds_now() - begun;
-}
-
-Member Replicas::start_newcomer() {
-  const std::size_t others = nodes_.size();
-  nodes_.push_back(start(static_cast<int>(others), "127.0.0.1:0"));
-  require(nodes_.back()->wait_ready(kPatience, others).has_value(), "the newcomer is not ready");
-  return nodes_.back()->member();
-}
-
-void Replicas::write(int node, std::uint64_t count, std::uint64_t events, What what) const {
-  const auto store =
-      good(RocksDbStore::open({.directory = store_directory(directory_of(node))}), "no store");
-  const ReapOptions reaping;
-  TombstoneSlots tombstones(*store, reaping);
-  for (const BytesView prefix : {kTreesPrefix, kCensusPrefix}) {
-    // Saved summaries do not know of these objects.
-    store->put(Space::node_state, Bytes(prefix) + "run", {});
-  }
-  for (std::uint64_t i = 0; i < count; ++i) {
-    const Bytes name = "key" + std::to_string(i);
-    const KeyRef key("default", name);
-    // An actor for each slot, as one node makes it that is never restarted.
-    const Dot event{static_cast<ActorId>(1 + to_number(key.slot())), 4 * i + events};
-    Object object;
-    object.put({}, event, {.value = value_of(i, kObjectBytes)});
-    if (what == What::tombstones) object.remove(object.context());
-    tombstones.note(key.slot(), object_key(key), object);
-    store->put(Space::objects, object_key(key), encode_object(object));
-    if (i % kObjectsPerStep == 0 || i + 1 == count) {
-      require(store->write_step().has_value(), "a step was not written");
-    }
-  }
-  require(store->sync().has_value(), "nothing was synced");
-}
-
-double Replicas::fill(std::uint64_t keys) const {
-  const double begun = wall_seconds_now();
-  for (int node = 0; node < kCount; ++node) write(node, keys, 1);
-  return (wall_seconds_now() - begun) / kCount;
-}
-
 std::vector<std::string> Replicas::addresses() const {
   std::vector<std::string> addresses;
   for (const auto& node : nodes_) addresses.push_back(node->address());
@@ -217,18 +142,6 @@ double Replicas::seconds_until_equal() const {
   const double begun = wall_seconds_now();
   wait_until("the nodes are equal", [&] { return were_equal_within(wall_seconds_now() - begun); });
   return wall_seconds_now() - begun;
-}
-
-double Replicas::seconds_until_reaped(std::uint64_t keys) const {
-  const double begun = wall_seconds_now();
-  wait_until("no tombstone is left", [&] { return sum_of("tombstones_reaped") >= keys * kCount; });
-  return wall_seconds_now() - begun;
-}
-
-double Replicas::p99_at_rest() const {
-  Foreground foreground(addresses());
-  std::this_thread::sleep_for(std::chrono::seconds(5));
-  return foreground.p99();
 }
 
 std::unique_ptr<Node> Replicas::start(int node, const std::string& address) const {

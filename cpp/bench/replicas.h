@@ -1,12 +1,9 @@
-// Real nodes on RocksDB that hold the same keys, for benchmarks of what nodes do by themselves:
-// comparing, healing, recovering, moving. Goals are times, bytes, and ratios to
-// the same nodes at rest, or to RocksDB alone.
+// Three real nodes on RocksDB, and how their figures are printed.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -18,7 +15,6 @@
 
 namespace dynakv::bench {
 
-inline constexpr std::size_t kObjectBytes = 1000;
 /// How long anything may take.
 inline constexpr Duration kPatience = seconds(600);
 
@@ -35,14 +31,11 @@ Bytes value_of(std::uint64_t number, std::size_t bytes);
 /// Ends the benchmark when this does not come true.
 void wait_until(const char* what, const std::function<bool()>& condition);
 
-/// Prints a figure beside its goal.
-void tell(const char* what, double value, const char* unit, double goal);
+void tell(const char* what, double value, const char* unit);
 /// Prints what tell_rounds() will show.
 void tell_round_count(int rounds);
-/// Prints the median of the rounds and their range, with so many digits after the point; and
-/// whether they show that it is at most `goal` (verdict.h).
-void tell_rounds(const char* what, const std::vector<double>& values, int digits,
-                 std::optional<double> goal = {});
+/// Prints the median of the rounds and their range, with so many digits after the point.
+void tell_rounds(const char* what, const std::vector<double>& values, int digits);
 /// Round by round.
 std::vector<double> ratios_of(std::vector<double> values, const std::vector<double>& others);
 
@@ -79,26 +72,12 @@ class Replicas {
   enum class End : std::uint8_t { stop, kill };
   /// Ends a node, starts it again, and returns the seconds until it serves.
   double restart(std::size_t node, End end = End::stop);
-  /// Wipes a node, and returns the seconds that its recovery takes.
-  double recover(std::size_t node);
-  /// Starts one more, which is no member yet.
-  Member start_newcomer();
 
-  const std::vector<std::unique_ptr<Node>>& nodes() const { return nodes_; }
   std::vector<std::string> addresses() const;
   /// Where each node has its store.
   std::vector<std::string> stores() const;
   std::uint64_t sum_of(const std::string& counter) const;
   double seconds_until_equal() const;
-  double seconds_until_reaped(std::uint64_t keys) const;
-  /// Of the foreground, milliseconds, while the nodes have nothing else to do.
-  double p99_at_rest() const;
-
-  enum class What : std::uint8_t { values, tombstones };
-  /// Writes objects past the nodes, which are stopped. Each has seen so many events.
-  void write(int node, std::uint64_t count, std::uint64_t events, What what = What::values) const;
-  /// Gives each node, which is stopped, all keys. The seconds in which RocksDB takes those of one.
-  double fill(std::uint64_t keys) const;
 
  private:
   std::unique_ptr<Node> start(int node, const std::string& address) const;

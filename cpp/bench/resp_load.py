@@ -85,16 +85,9 @@ class Rounds:
     count: int
     seconds: float
 
-    def load(
-        self,
-        servers: Servers,
-        requests: list[bytes],
-        *,
-        waits: bool = False,
-        connections: int = CONNECTIONS,
-    ) -> Load:
+    def load(self, servers: Servers, requests: list[bytes], *, waits: bool = False) -> Load:
         """Return the load that sends the requests as one pipeline, with a last WAIT if `waits`."""
-        sizes = map(str, (connections, len(requests) + waits, self.seconds, KEYS))
+        sizes = map(str, (CONNECTIONS, len(requests) + waits, self.seconds, KEYS))
         sent = b"".join(requests) + (WAIT if waits else b"")
         return Load(servers, [PROGRAM, *sizes, *servers.addresses], sent, len(requests))
 

@@ -1,36 +1,25 @@
-// The rows of the benchmark by file. Each function runs those that the report wants.
+// The benchmarks that run nodes in this process.
 #pragma once
 
-#include "bench/report.h"
+#include <cstdint>
 
 namespace dynakv::bench {
 
-/// Three real nodes on RocksDB and sockets, with different loads and options.
-void run_cluster_rows(Report& report);
+struct BenchOptions {
+  bool quick = false;
+  int rounds = 5;
 
-/// Batched writes and saved Merkle trees, each against a cluster without them.
-void run_option_rows(Report& report);
+  /// A tenth with --quick.
+  std::uint64_t count(std::uint64_t full) const { return quick ? full / 10 : full; }
+};
 
-/// Two nodes that share a machine, beside one.
-void run_shard_rows(Report& report);
+/// Thirty million small keys.
+void run_load_rows(const BenchOptions& options);
 
-/// Three nodes with a million keys, some of which differ, and one that is wiped. Only when asked
-/// for: --only antientropy, or a part of it, --only recovery or --only deletes.
-void run_anti_entropy_rows(Report& report);
+/// Values of 10 KB to 1 MiB.
+void run_large_rows(const BenchOptions& options);
 
-/// A node joins three others with a million keys. Only when asked for: --only moves.
-void run_move_rows(Report& report);
-
-/// Thirty million small keys. Only when asked for: --only load.
-void run_load_rows(Report& report);
-
-/// Values of 10 KB to 1 MiB. Only when asked for: --only large.
-void run_large_rows(Report& report);
-
-/// Five times as many puts as three nodes can bear. Only when asked for: --only overload.
-void run_overload_rows(Report& report);
-
-/// Simulated clusters of 100 and 1,000 nodes at rest. Only when asked for: --only wide.
-void run_wide_rows(Report& report);
+/// Simulated clusters of 100 and 1,000 nodes at rest.
+void run_wide_rows(const BenchOptions& options);
 
 }  // namespace dynakv::bench

@@ -2,9 +2,6 @@
 
 #include <poll.h>
 
-#include <algorithm>
-#include <filesystem>
-#include <thread>
 #include <utility>
 
 #include "dynakv/protocol/messages/client/write_reply.h"
@@ -90,38 +87,6 @@ class Workload {
   bool is_late_ = false;
 };
 
-/// Work of the replicas, which has an end also for those that no quorum waited for.
-class ReplicaWork {
- public:
-  ReplicaWork(const StoreCluster& cluster, const StoreLoad& load)
-      : cluster_(cluster),
-        counters_(load.load.kind == LoadKind::kPut
-                      ? std::vector<std::string>{"writes", "replica_puts"}
-                      : std::vector<std::string>{"gets", "replica_gets"}),
-        expected_(cluster.count_all(counters_) + load.load.operations * cluster.copies()),
-        more_max_(load.load.operations / 100) {}
-
-  void await() const {
-    const double end = wall_seconds_now() + 30;
-    std::uint64_t done = cluster_.count_all(counters_);
-    while (done < expected_ || cluster_.count("in_flight") > 0) {
-      require(wall_seconds_now() < end, "the replicas did not get done");
-      std::this_thread::yield();
-      done = cluster_.count_all(counters_);
-    }
-    // More of them: a digest differed, and the object was asked for; or an owner was so busy that a
-    // write was tried again.
-    require(done <= expected_ + more_max_ || counters_[0] == "gets",
-            "too many writes had to be tried again: the machine is busy with something else");
-  }
-
- private:
-  const StoreCluster& cluster_;
-  const std::vector<std::string> counters_;
-  const std::uint64_t expected_;
-  const std::uint64_t more_max_;
-};
-
 struct Flight {
   std::shared_ptr<Batch> batch;
   std::vector<std::uint64_t> numbers;
@@ -179,56 +144,6 @@ class Driver {
 
 }  // namespace
 
-StoreCluster::StoreCluster(const std::string& directory, NodeOptions options, ClusterShape shape)
-    : shape_(shape), tls_(options.tls) {
-  std::vector<Member> members;
-  for (int i = 0; i < shape.nodes; ++i) {
-    options.name = "n/" + std::to_string(i);  // of one machine, with one certificate
-    options.data_dir = directory + "/" + options.name;
-    std::filesystem::create_directories(options.data_dir);
-    auto node = Node::start(options);
-    require(node.has_value(), node ? "" : text_of(node.error()));
-    members.push_back((*node)->member());
-    nodes_.push_back(std::move(*node));
-  }
-  BucketProperties defaults;
-  defaults.n = shape.copies;
-  defaults.r = defaults.w = QuorumSize::majority();
-  for (auto& node : nodes_) {
-    const Status done = node->bootstrap(members, defaults, {});
-    require(done.has_value(), done ? "" : text_of(done.error()));
-  }
-  for (auto& node : nodes_) {
-    const Status ready = node->wait_ready(kStartPatience, members.size() - 1);
-    require(ready.has_value(), ready ? "" : text_of(ready.error()));
-  }
-}
-
-StoreCluster::~StoreCluster() {
-  for (auto& node : nodes_) (void)node->stop();
-}
-
-std::unique_ptr<Client> StoreCluster::connect(std::size_t context_count_max) const {
-  std::vector<std::string> contact_points;
-  for (const auto& node : nodes_) contact_points.push_back(node->address());
-  ClientOptions options;
-  options.session_context_count_max = context_count_max;
-  auto client = Client::connect(std::move(contact_points), options, kStartPatience, {tls_, {}});
-  require(client.has_value(), client ? "" : text_of(client.error()));
-  return std::move(*client);
-}
-
-std::uint64_t StoreCluster::count(const std::string& counter) const { return count_all({counter}); }
-
-std::uint64_t StoreCluster::count_all(const std::vector<std::string>& counters) const {
-  std::uint64_t sum = 0;
-  for (const auto& node : nodes_) {
-    const NodeStatus status = node->status();
-    for (const std::string& counter : counters) sum += status.counters.at(counter);
-  }
-  return sum;
-}
-
 std::uint64_t drive(Client& client, const StoreLoad& load) {
   if (load.load.in_flight > 1) return Driver({&client}, load).run();
   // A caller that waits is faster than one that polls: it drives the sockets itself.
@@ -240,37 +155,6 @@ std::uint64_t drive(Client& client, const StoreLoad& load) {
     workload.check(batch->results(), numbers);
   }
   return workload.made();
-}
-
-Sample run_store_load(const StoreCluster& cluster, const std::vector<Client*>& clients,
-                      const StoreLoad& load) {
-  const ReplicaWork work(cluster, load);
-  return measure(load.load.operations, [&] {
-    Driver(clients, load).run();
-    work.await();
-  });
-}
-
-Sample run_store_serial(const StoreCluster& cluster, Client& client, const StoreLoad& load) {
-  const ReplicaWork work(cluster, load);
-  Workload workload(load);
-  std::vector<float> latencies;
-  latencies.reserve(load.load.operations);
-  std::vector<std::uint64_t> numbers;
-  Sample sample = measure(load.load.operations, [&] {
-    while (!workload.exhausted()) {
-      std::vector<Operation> operations = workload.next(numbers);
-      const double begin = wall_seconds_now();
-      const auto batch = client.submit(std::move(operations));
-      require(batch->wait_for(kStartPatience), "an operation did not end");
-      workload.check(batch->results(), numbers);
-      latencies.push_back(static_cast<float>((wall_seconds_now() - begin) * 1e6));
-    }
-    work.await();
-  });
-  sample.p50_us = quantile(latencies, 500);
-  sample.p99_us = quantile(latencies, 990);
-  return sample;
 }
 
 }  // namespace dynakv::bench

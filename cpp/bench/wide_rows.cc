@@ -12,8 +12,6 @@ namespace dynakv::bench {
 namespace {
 
 constexpr Duration kRestTime = seconds(10);
-constexpr double kCoreGoal = 2;
-constexpr double kMemoryGoal = 64;
 
 double bytes_in_use() { return static_cast<double>(mallinfo2().uordblks); }
 
@@ -28,18 +26,17 @@ void measure_idle(int node_count) {
   nodes.run_for(kRestTime);
   const double node_seconds =
       static_cast<double>(node_count) * static_cast<double>(kRestTime.nanoseconds) / 1e9;
-  tell("time of a core", (cpu_us_of_process() - cpu_us) / 1e4 / node_seconds, "%", kCoreGoal);
-  tell("memory", (bytes_in_use() - before) / node_count / (1u << 20), "MiB", kMemoryGoal);
+  tell("time of a core", (cpu_us_of_process() - cpu_us) / 1e4 / node_seconds, "%");
+  tell("memory", (bytes_in_use() - before) / node_count / (1u << 20), "MiB");
   std::printf("    sent: %.1f KB a second\n",
               static_cast<double>(nodes.network().counters().bytes - bytes) / 1e3 / node_seconds);
 }
 
 }  // namespace
 
-void run_wide_rows(Report& report) {
-  if (report.options().only != "wide") return;  // it takes a while
+void run_wide_rows(const BenchOptions& options) {
   measure_idle(100);
-  if (!report.options().quick) measure_idle(1000);
+  if (!options.quick) measure_idle(1000);
 }
 
 }  // namespace dynakv::bench

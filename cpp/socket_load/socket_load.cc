@@ -1,25 +1,19 @@
 // A load generator for the Redis protocol and HTTP that costs little beside the servers.
 //
-//   dynakv_socket_load [--rate R] CONNECTIONS REPLIES SECONDS KEYS HOST:PORT... < REQUESTS
+//   dynakv_socket_load CONNECTIONS REPLIES SECONDS KEYS HOST:PORT... < REQUESTS
 //
 // Each connection sends the requests, waits for that many replies, and repeats. Every "######" in
 // them becomes a random number below KEYS. It prints "ready" when it is connected and then the
 // rounds per second, and fails on any error reply. redis-benchmark cannot do this: it has no way to
 // add one WAIT to each pipeline.
-//
-// With --rate, rounds are due at random times, R a second, whether earlier ones have ended or not.
-// It then prints the 50th, 99th and 99.9th percentile of the milliseconds from due time to end.
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdio>
-#include <deque>
 #include <iostream>
 #include <iterator>
 #include <random>
@@ -36,8 +30,6 @@ struct Connection {
   int socket = -1;
   int replies_left = 0;
   std::string input;
-  /// Of its present round, in seconds.
-  double due_at = 0;
 };
 
 void require(bool condition, std::string_view problem) {
@@ -140,7 +132,7 @@ class Driver {
     begun_ = std::chrono::steady_clock::now();
   }
 
-  void run_closed_loop() {
+  void run() {
     for (Connection& connection : connections_) load_.send(connection);
     double rounds = 0;
     while (elapsed() < seconds_) {
@@ -150,34 +142,6 @@ class Driver {
       });
     }
     std::printf("%.1f\n", rounds / elapsed());
-  }
-
-  void run_open_loop(double rate) {
-    std::minstd_rand random{std::random_device()()};
-    std::exponential_distribution<double> gap(rate);
-    std::deque<Connection*> idle;
-    for (Connection& connection : connections_) idle.push_back(&connection);
-    std::vector<double> latencies;
-    for (double due = 0; due < seconds_ || idle.size() < connections_.size();) {
-      for (; due < std::min(elapsed(), seconds_) && !idle.empty(); due += gap(random)) {
-        idle.front()->due_at = due;
-        load_.send(*idle.front());
-        idle.pop_front();
-      }
-      const double wait = idle.empty() ? 0.1 : std::clamp(due - elapsed(), 0.0, 0.1);
-      const timespec timeout{0, static_cast<long>(wait * 1e9)};
-      pollfd input{poller_, POLLIN};
-      if (::ppoll(&input, 1, &timeout, nullptr) <= 0) continue;
-      receive(0, [&](Connection& connection) {
-        latencies.push_back(1000 * (elapsed() - connection.due_at));
-        idle.push_back(&connection);
-      });
-    }
-    std::sort(latencies.begin(), latencies.end());
-    const auto at = [&latencies](std::size_t permille) {
-      return latencies.at(latencies.size() * permille / 1000);
-    };
-    std::printf("%.2f %.2f %.2f\n", at(500), at(990), at(999));
   }
 
  private:
@@ -203,14 +167,9 @@ class Driver {
   std::chrono::steady_clock::time_point begun_;
 };
 
-void run(std::vector<std::string> arguments) {
-  const bool has_rate = arguments.size() > 2 && arguments[0] == "--rate";
-  const double rate = has_rate ? std::stod(arguments[1]) : 0;
-  if (has_rate) arguments.erase(arguments.begin(), arguments.begin() + 2);
-  require(arguments.size() > 4 && (!has_rate || rate > 0),
-          "usage: [--rate R] CONNECTIONS REPLIES SECONDS KEYS HOST:PORT... < REQUESTS");
-  Driver driver(arguments);
-  has_rate ? driver.run_open_loop(rate) : driver.run_closed_loop();
+void run(const std::vector<std::string>& arguments) {
+  require(arguments.size() > 4, "usage: CONNECTIONS REPLIES SECONDS KEYS HOST:PORT... < REQUESTS");
+  Driver(arguments).run();
 }
 
 }  // namespace

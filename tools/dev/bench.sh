@@ -47,13 +47,13 @@ install_cassandra() {
 }
 
 cmd_bench() {
-  ## [NAME] [argument...]  benchmarks; docs/benchmarks.md has their names
+  ## NAME [argument...]  benchmarks; docs/benchmarks.md has their names
   local kept
   kept=build/bench/$(date -u +%Y-%m-%dT%H%M)-$(git rev-parse --short HEAD 2>/dev/null || echo none)
   mkdir -p build/bench
   case ${1-} in
-    python | ranges | data_types | peers | protocols | databases | failover | client_failover | \
-      strong | large_data | neighbours)
+    python | ranges | data_types | peers | protocols | failover | client_failover | strong | \
+      large_data | neighbours)
       cmd_setup
       install_release_package >&2
       [[ $1 =~ ^(large_data|ranges|data_types|neighbours)$ ]] || install_peers "$1" >&2
@@ -90,30 +90,20 @@ cmd_bench() {
       install_python_package >&2
       "$PYTHON" -m tests.backup_bench "${@:2}" | tee "$kept.$1.txt"
       ;;
-    disk_space) # both sides are built with assertions, as install_commit builds a release
+    disk_space)
       cmd_setup
-      install_python_package >&2
-      install_commit "$LAST_RELEASE" >&2
-      unshare --mount --map-root-user "$PYTHON" cpp/bench/disk_space.py \
-        "$PWD/build/upgrade/$LAST_RELEASE/venv/bin/python" "${@:2}" | tee "$kept.$1.txt"
+      install_release_package >&2
+      PYTHONPATH=$PWD/build/bench/site unshare --mount --map-root-user \
+        "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
-    large | load | overload | wide)
-      run_program dynakv_bench --only "$@" | tee "$kept.$1.txt"
+    large | load | wide)
+      run_program dynakv_bench "$@" | tee "$kept.$1.txt"
       ;;
-    instructions) # of the build that users get, beside the goals
-      cmd_setup
-      configure_and_build release dynakv_bench >&2
-      "$PYTHON" cpp/bench/instructions.py build/release/bin/dynakv_bench --goals |
-        tee "$kept.$1.txt"
-      ;;
-    --instructions) # of the daily build, beside the figures in the tree
+    instructions | --instructions) # of the daily build, beside the figures in the tree
       cmd_setup
       configure_and_build dev dynakv_bench
       count_instructions "${@:2}"
       ;;
-    *)
-      [[ ${1--} == -* ]] || set -- --only "$@"
-      run_program dynakv_bench --keep "$kept.json" "$@"
-      ;;
+    *) die "bench: no benchmark '${1-}'; docs/benchmarks.md has their names" ;;
   esac
 }
