@@ -31,8 +31,8 @@ class Loss:
     copies : int
         The minimum number of surviving replicas of any slot.
     reads, writes : bool
-        Whether strict read and write quorums remain available for all keys. Sloppy quorums remain
-        available with any R or W nodes.
+        Whether strict read and write quorums remain available for all keys. A sloppy write needs
+        only any W nodes, and a sloppy read R nodes that include an owner.
     """
 
     lost: str

@@ -180,9 +180,9 @@ class NodeConfig:
         Jedis, Lettuce or Redisson. Give all nodes the same value.
     resp_consistency : "eventual" or "strong"
         The kind of a Redis database that is created by a write through this node. An eventual one
-        is a ``crdt`` bucket, and needs any R or W nodes. A strong one needs a majority of its
-        owners, and has lists, sorted sets, blocking commands and atomic transactions. An existing
-        database keeps its kind.
+        is a ``crdt`` bucket. Its writes need any W nodes, and its reads R nodes that include an
+        owner. A strong one needs a majority of its owners, and has lists, sorted sets, blocking
+        commands and atomic transactions. An existing database keeps its kind.
     resp_quorum : "bucket" or "local_quorum"
         The read and write quorum of this node's Redis clients in eventual databases: the bucket's
         `r` and `w`, or a majority of the replicas in the node's datacenter. Commands that need a

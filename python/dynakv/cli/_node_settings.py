@@ -22,7 +22,7 @@ __all__ = [
 
 RESP_CONSISTENCY_HELP = (
     "Kind of a new Redis database. strong has lists, sorted sets and atomic transactions; eventual "
-    "needs only R or W reachable nodes instead of a majority of the owners."
+    "needs only R or W reachable nodes, and for reads one owner, instead of a majority of owners."
 )
 
 

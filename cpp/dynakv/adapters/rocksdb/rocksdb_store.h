@@ -48,7 +48,7 @@ struct RocksDbOptions {
   /// Bytes of data and index blocks kept in memory.
   std::size_t block_cache_bytes = std::size_t{64} << 20;
 
-  /// Bytes of a memtable of objects; up to three exist. The log, and so a restart, grows with them.
+  /// Bytes of a memtable of objects; up to four exist. The log, and so a restart, grows with them.
   /// Large objects fill only half of it. Hints get a quarter, node state a sixteenth.
   std::size_t memtable_bytes = std::size_t{64} << 20;
 

@@ -29,7 +29,7 @@
 
 namespace dynakv {
 
-/// Owners and fallbacks kept for each slot; unit: nodes; 16 leaves 9 fallbacks to the largest N.
+/// Owners and fallbacks kept for each slot; unit: nodes; 16 leaves 7 fallbacks to the largest N.
 inline constexpr std::size_t kWalkLength = 16;
 
 class Ring {

@@ -1,8 +1,8 @@
 // Object: what is stored under a key: a context and the siblings that are alive.
 //
 // A `siblings` object keeps every concurrent value, each under the explicit dot of the put that
-// wrote it. A `register` object (bucket policy `lww`) keeps one value or one deletion: the one with
-// the highest (timestamp, dot). In a `crdt` or `strong` object each sibling is an entry (entry.h).
+// wrote it. An `lww` object keeps one value or one deletion: the one with the highest
+// (timestamp, dot). In a `crdt` or `strong` object each sibling is an entry (entry.h).
 //
 // Invariants: 1. siblings are sorted by dot, each dot once; 2. every sibling's dot is covered by
 // the context; 3. join is commutative, associative, idempotent, and equal objects have equal bytes

@@ -1,4 +1,4 @@
-// Every bound and timeout of the protocol, with its unit, default and reason.
+// The protocol's options, with their units, defaults and reasons. Fixed bounds are elsewhere.
 #pragma once
 
 #include <cstddef>
@@ -313,7 +313,6 @@ struct ElectionOptions {
   Duration step_pause = milliseconds(500);
 };
 
-/// Consensus in strong buckets (protocol/strong/).
 /// How the records of a strong partition are read and packed. No value changes a result.
 struct RecordOptions {
   /// A container with more records or bytes than these gets a record for each element.
@@ -348,6 +347,7 @@ struct RecordOptions {
   std::size_t slice_work = 2048;
 };
 
+/// Consensus in strong buckets (protocol/strong/).
 struct StrongOptions {
   RecordOptions records;
   /// Operations that share one proposal.

@@ -172,7 +172,7 @@ class NodeCore {
   bool has_caught_up() const;
   /// Valid until the next input. REQUIRES: it has a layout.
   Availability availability() const;
-  /// See strong/database_replicas.h.
+  /// See protocol/strong/catch_up/database_replicas.h.
   std::vector<DatabaseReplica> database_replicas() const;
   /// A timer that is due at once, and need not wait until the step is durable.
   std::optional<TimerId> early_timer() const;
