@@ -10,6 +10,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/../dev"
 
 # shellcheck source=foreign.sh
 source tests/foreign.sh
+# shellcheck source=containers.sh
+source tests/containers.sh
 
 export DYNAKV_WHEEL=release
 SEEDS=1100 # enough to require that every rare situation is reached
@@ -71,6 +73,8 @@ wheels-build | nightly batch | package | build a wheel for each Python | $SHIPPE
 wheels | nightly timed | wheels-build | run each wheel in a clean Debian root | $ROOTS
 deb-build | nightly batch | package | build the Debian package | $SHIPPED
 deb | nightly timed | deb-build | install, upgrade and remove it | $ROOTS
+containers-build | nightly batch | setup | build the image | $PACKAGE $SHIPPED tests/containers.sh
+containers | nightly timed | containers-build deb-build | Compose, and the systemd unit | $ROOTS
 first-commands | nightly timed | setup | ./dev demo and ./dev test in clean Debian roots | .
 asan-seeds | nightly batch | asan-build | more simulated clusters under ASan and UBSan |
 asan-build-module | nightly batch | asan-build | build the extension with them | $PACKAGE

@@ -36,7 +36,7 @@ jobs:
       matrix:
         include:
           - {build: release, stages: python-extended install full-disks power-loss file-systems lab soak kubernetes datacenters}
-          - {build: packages, stages: wheels deb first-commands}
+          - {build: packages, stages: wheels deb containers first-commands}
           - {build: gcc-and-clang, stages: cpp-extended clang}
           - {build: small-ring, stages: strong-seeds strong-injected-bugs}
           - {build: asan, stages: asan asan-sim asan-seeds fuzz}
@@ -55,6 +55,8 @@ jobs:
       options: --init --privileged # clean roots need namespaces, and TSan needs setarch
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the Debian package is upgraded from the last release
       - uses: ./.github/actions/prepare
         with:
           cache: ${{ matrix.build }}

@@ -20,7 +20,7 @@ SERVICES = yaml.safe_load((ROOT / "deploy/compose.yaml").read_text())["services"
 
 def test_ports_without_tls_are_published_on_loopback_only() -> None:
     ports = [port for service in SERVICES.values() for port in service["ports"]]
-    assert len(set(ports)) == 6
+    assert len(set(ports)) == 9
     assert all(port.startswith("127.0.0.1:") for port in ports)
 
 

@@ -120,6 +120,7 @@ class _Pod:
         own = certs / "pods" / certify(certs, f"dynakv-{number}", is_node=True).name
         _mount_secrets(own.name, certs, own)
         text = (DEPLOY / "kubernetes.yaml").read_text().replace("$(POD_NAME)", own.name)
+        text = text.replace("$(POD_NAMESPACE)", "default")
         for each in range(3):
             text = text.replace(f"dynakv-{each}.dynakv:7400", f"127.0.0.1:{ports[each]}")
         text = text.replace("0.0.0.0:7400", f"127.0.0.1:{ports[number]}")
@@ -212,7 +213,7 @@ def test_a_configuration_file_is_shown_with_the_origin_of_each_value(tmp_path: P
     assert (code, "did you mean data_dir?" in output.replace("\n", " ")) == (2, True), output
 
 
-def test_the_documented_certificates_have_the_names_of_the_services(tmp_path: Path) -> None:
+def test_the_documented_certificates_have_the_names_that_clients_use(tmp_path: Path) -> None:
     page = (ROOT / "docs/operations/deployment.md").read_text().partition("## Kubernetes")[2]
     commands = re.findall(r"^\$ dynakv (certs (?:.*\\\n)*.*)", page, re.MULTILINE)
     script = "".join(f'"$0" -m dynakv {command}\n' for command in commands)
@@ -231,3 +232,7 @@ def test_the_documented_certificates_have_the_names_of_the_services(tmp_path: Pa
             for domain in ("", ".default", ".default.svc", ".default.svc.cluster.local"):
                 with socket.create_connection(address, timeout=30) as plain:
                     trust.wrap_socket(plain, server_hostname=service + domain).close()
+        named = re.search(r"--resp-advertise=(\S+):", (DEPLOY / "kubernetes.yaml").read_text())[1]
+        named = named.replace("$(POD_NAME)", "dynakv-0").replace("$(POD_NAMESPACE)", "default")
+        with socket.create_connection(address, timeout=30) as plain:
+            trust.wrap_socket(plain, server_hostname=named).close()

@@ -160,7 +160,7 @@ def project_stages() -> dict[str, tuple[str, list[str]]]:
 
 
 def test_each_stage_of_the_project_has_a_function() -> None:
-    scripts = (ROOT / "tests/stages.sh").read_text() + (ROOT / "tests/foreign.sh").read_text()
+    scripts = "".join(path.read_text() for path in ROOT.glob("tests/*.sh"))
     functions = re.findall(r"^stage_(\w+)\(\)", scripts, re.M)
     assert sorted(name.replace("-", "_") for name in project_stages()) == sorted(functions)
 

@@ -1,6 +1,7 @@
 """deploy/autoscaling on a real control plane, installed as the manual says."""
 
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -169,6 +170,17 @@ def test_a_restart_waits_for_every_member_but_for_no_spare(deployment):
     deployment.check_data()
 
 
+def test_the_controller_owns_no_field_of_the_manifest(deployment):
+    deployment.wait(lambda: "selector" in deployment.plane.get("pdb/dynakv")["spec"])
+    manifest = deployment.directory / "deploy/autoscaling/cluster.yaml"
+    applied = deployment.plane.attempt("apply", "--server-side", "--dry-run=server", "-f", manifest)
+    # Only the installation, which was no server-side apply, may be named as another manager.
+    assert set(re.findall(r'conflicts? with "([^"]+)"', applied.stderr)) <= {
+        "kubectl-client-side-apply"
+    }
+    assert "poddisruptionbudget.policy/dynakv serverside-applied" in applied.stdout
+
+
 def test_rights_and_keys_are_confined(deployment):
     attempt = deployment.plane.attempt
     for words in (
@@ -191,3 +203,26 @@ def test_rights_and_keys_are_confined(deployment):
     assert mounted == {
         it.name: it.read_text() for it in (deployment.directory / "certs/dynakv-1").iterdir()
     }
+
+
+@pytest.mark.parametrize("manifest", ["kubernetes.yaml", "autoscaling/cluster.yaml"])
+def test_a_server_side_apply_upgrades_the_manifests_of_0_3_0(machines, tmp_path, manifest):
+    if not shutil.which("kube-apiserver"):
+        pytest.skip("./dev test --stage kubernetes installs Kubernetes")
+    old = subprocess.run(
+        ["git", "show", f"0502ff45:deploy/{manifest}"], cwd=ROOT, capture_output=True
+    )
+    if old.returncode:
+        pytest.skip("not permitted in a clone without that release")
+    (tmp_path / "old.yaml").write_bytes(old.stdout)
+    step = re.search(r"`kubectl (patch .*?)`", (ROOT / "docs/operations/upgrades.md").read_text())
+    first = machines.port("control plane")
+    with ExitStack() as stack:
+        plane = ControlPlane(stack, machines.directory, range(first, first + 3), machines.wait)
+        apply = "apply", "--server-side", "-f"
+        plane.kubectl(*apply, ROOT / "deploy/autoscaling/definitions.yaml")
+        machines.wait(lambda: not plane.attempt(*apply, tmp_path / "old.yaml").returncode, "CRD")
+        plane.kubectl(*shlex.split(step[1]))
+        for _ in range(2):
+            plane.kubectl(*apply, ROOT / "deploy" / manifest)
+        assert plane.get("sts/dynakv")["spec"]["updateStrategy"] == {"type": "OnDelete"}
