@@ -117,6 +117,7 @@ FEATURES = {
     "dynakv/adapters": "system memory wire asio openssl beast rocksdb lua",
     "dynakv/sim": "linearizability cluster plan oracle faults workloads run",
     "dynakv/node": "support net disk observe frontend api http resp server client",
+    "dynakv/bindings": "common client admin server sim module",
 }
 # The same for the private packages of python/dynakv.
 PYTHON_PACKAGES = [
