@@ -44,7 +44,8 @@ while true; do
   [[ -n $remaining ]] || ((allowed == 0)) || break
   for pod in $remaining; do
     # A new budget covers no pod until the controller has set its selector.
-    if ((allowed <= 1 && covered > 0)) && [[ $evicted != *$pod* ]] && evict "${pod%:*}" "${pod#*:}"; then
+    ((covered > 0)) || break
+    if ((allowed <= 1)) && [[ $evicted != *$pod* ]] && evict "${pod%:*}" "${pod#*:}"; then
       evicted+=" $pod"
       say "restarting ${pod%:*}"
     fi
