@@ -76,7 +76,7 @@ stage_arm64() {
     "$root" "$venv/bin/python" "$root/usr/bin/python$version" >"$venv/bin/python"
   chmod +x "$venv/bin/python"
   install_foreign "$venv/lib/python$version/site-packages" \
-    dist/dynakv-*-cp"${version/./}"-*aarch64.whl "$version" manylinux2014_aarch64
+    dist/dynakv-*-cp"${version/./}"-*aarch64.whl "$version" manylinux2014_aarch64 async-timeout
   foreign_tests "$venv/bin/python" "${PYTEST_WORKERS[@]}" tests/py/local/test_builds.py \
     tests/py/project/test_formats.py tests/py/server/test_restarts.py tests/py/data/test_data.py
 }
