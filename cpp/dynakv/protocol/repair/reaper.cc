@@ -447,7 +447,8 @@ void Reaper::reap(const KeyRef& key, const ReapItem& item, const Bytes& own) {
   }
   if (has_entries) drop_unused_marks(*object);
   object->shorten_context();
-  objects_.save(key, *object, encode_object(*object));
+  // A watcher would read at once, and repair this owner from one that has yet to shorten it.
+  objects_.save_unobserved(key, *object, encode_object(*object));
   ++shortened_count_;
   sometimes(Sometimes::context_shortened);
 }

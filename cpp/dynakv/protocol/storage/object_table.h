@@ -131,6 +131,12 @@ class ObjectTable {
   /// remove only what no reader sees here. Nor is a strong tombstone that replaces nothing.
   using SaveObserver = std::function<void(const KeyRef& key)>;
   void set_save_observer(SaveObserver observer) { save_observer_ = std::move(observer); }
+  /// For a change that no reader sees.
+  void save_unobserved(const KeyRef& key, const ObjectOutline& object, BytesView encoded) {
+    SaveObserver observer = std::exchange(save_observer_, nullptr);
+    save(key, object, encoded);
+    save_observer_ = std::move(observer);
+  }
 
   /// The object, if it is in memory: null says nothing. Valid until another one is read or saved.
   /// For ReadNeed::version, only the result's context and digest may be used.

@@ -6,6 +6,8 @@
 #include <string>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/typed_value.h"
 #include "dynakv/protocol/messages/client/watch_messages.h"
 #include "dynakv/sim/sim_sometimes.h"
 #include "dynakv/sim/workloads/strong_caller.h"
@@ -25,6 +27,12 @@ bool will_expire(BytesView encoded) {
   if (encoded.empty()) return false;
   Object object = decode_object(encoded).value();
   return object.expire(WallTime{std::numeric_limits<std::int64_t>::max() / 2}) > 0;
+}
+
+Object shortened(Object object) {
+  if (traits_of(object.kind()).has_entries) drop_unused_marks(object);
+  object.shorten_context();
+  return object;
 }
 
 }  // namespace
@@ -142,7 +150,8 @@ void Watchers::check_copies(const Watcher& watcher) {
     const std::optional<Object> copy = cluster_.copy_of(node, watcher.key);
     // Reaping sends no notice.
     if (!copy || copy->is_absent()) continue;
-    const bool is_current = copy == watcher.copies.at(static_cast<std::size_t>(node));
+    const std::optional<Object>& earlier = watcher.copies.at(static_cast<std::size_t>(node));
+    const bool is_current = copy == earlier || (earlier && copy == shortened(*earlier));
     sometimes(SimSometimes::watcher_was_current, is_current);
     if (is_current) continue;
     oracle_.report("I39", "a watcher of " + watcher.key.text() + " has not read since " +
