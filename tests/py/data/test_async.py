@@ -6,6 +6,7 @@ import asyncio
 import random
 import time
 from collections.abc import Awaitable, Callable
+from inspect import signature
 from pathlib import Path
 
 import dynakv
@@ -229,6 +230,9 @@ def test_both_faces_have_the_same_verbs() -> None:
     assert verbs(dynakv.AsyncBucket) == verbs(dynakv.Bucket)
     assert verbs(dynakv.AsyncAdmin) == verbs(dynakv.Admin)
     assert verbs(dynakv.AsyncClient) >= verbs(dynakv.Client) - {"close"}
+    for name in verbs(dynakv.Admin) - {"restore"}:  # its older argument `progress` is not repeated
+        blocking, other = (getattr(of, name) for of in (dynakv.Admin, dynakv.AsyncAdmin))
+        assert list(signature(other).parameters) == list(signature(blocking).parameters), name
 
 
 def test_users_and_backups(tmp_path: Path) -> None:
