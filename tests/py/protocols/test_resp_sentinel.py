@@ -153,7 +153,11 @@ def test_any_reader_hears_of_a_master_and_only_an_admin_can_name_one():
         admin.grant("stranger", "read", buckets="carts")
 
         def login(user):
-            tls = {"ssl": True, "ssl_ca_certs": f"{cluster.tls}/ca.crt"}
+            tls = {
+                "ssl": True,
+                "ssl_ca_certs": f"{cluster.tls}/ca.crt",
+                "ssl_check_hostname": False,
+            }
             address, password = host_and_port(cluster.resp_addresses[0]), admin.new_password(user)
             return redis.Redis(*address, username=user, password=password, **tls)
 

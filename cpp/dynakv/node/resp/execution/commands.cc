@@ -76,7 +76,10 @@ bool reads_any_database(const Caller& caller) {
 void require_rights(const Caller& caller, const Database& selected, const Command& command,
                     const Arguments& arguments) {
   // A Sentinel connection selects no database. Each message is checked when it is delivered.
-  if (command.has(kListens) && command.has(kWhileSubscribed) && reads_any_database(caller)) return;
+  const bool subscribes = command.has(kListens) && command.has(kWhileSubscribed);
+  if (subscribes && selected.bucket() == bucket_of_database(0) && reads_any_database(caller)) {
+    return;
+  }
   const std::optional<Right> right = command.right();
   if (right) caller.require(*right, selected.bucket());
   for (int index = 0; right && command.has(kAllDatabases) && index < kDatabaseCount; ++index) {
