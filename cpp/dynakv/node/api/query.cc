@@ -72,10 +72,9 @@ std::optional<double> Query::number(const char* name) const {
   const auto text = find(name);
   if (!text) return std::nullopt;
   // Before version 20, libc++ has no std::from_chars for it.
-  const std::string terminated(*text);
   char* end = nullptr;
-  const double number = os::strtod_in_c_locale(terminated.c_str(), &end);
-  if (terminated.empty() || end != terminated.data() + terminated.size())
+  const double number = os::strtod_in_c_locale(text->c_str(), &end);
+  if (text->empty() || end != text->data() + text->size())
     refuse(std::string(name) + " must be a number");
   return number;
 }
