@@ -8,6 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 import dynakv
 import pytest
 
+from tests.resp_client import RespClient
+
 pytestmark = pytest.mark.slow
 
 LARGE = bytes(1 << 20)
@@ -73,3 +75,36 @@ def test_writers_of_large_values_take_turns_and_lose_nothing():
         list(pool.map(lambda i: writers[i % 8].put(f"file{i}", value), range(24)))
         assert all(writers[0].get_value(f"file{i}") == value for i in range(24))
         assert writers[0].admin.status()[0].counters["node.uploads_delayed"] > 0
+
+
+def set_through_redis(cluster, key, value):
+    with RespClient(cluster.resp_addresses[0]) as redis:
+        assert redis.value("SET", key, value) == b"OK"
+
+
+def mset_through_redis(cluster, key, value):
+    parts = {f"{key}.{at}": value[at : at + (1 << 20)] for at in range(0, len(value), 1 << 20)}
+    with RespClient(cluster.resp_addresses[0]) as redis:
+        assert redis.value("MSET", *(word for pair in parts.items() for word in pair)) == b"OK"
+
+
+def put_through_http(cluster, key, value):
+    url = f"http://{cluster.http_addresses[0]}/v1/buckets/files/keys/{key}"
+    urllib.request.urlopen(urllib.request.Request(url, value, method="PUT")).close()
+
+
+def put_in_chunks_through_http(cluster, key, value):
+    put_through_http(cluster, key, (value[at : at + 8192] for at in range(0, len(value), 8192)))
+
+
+@pytest.mark.parametrize(
+    "write", [set_through_redis, mset_through_redis, put_through_http, put_in_chunks_through_http]
+)
+def test_more_large_writers_than_fit_into_a_port_s_memory_all_succeed(write):
+    value = bytes(range(256)) * (24 << 10)
+    with (
+        dynakv.LocalCluster(1, memory="512MiB", resp=True, http_api=True) as cluster,
+        ThreadPoolExecutor(16) as pool,
+    ):
+        list(pool.map(lambda i: write(cluster, f"file{i}", value), range(16)))
+        assert cluster.client().admin.status()[0].counters["node.uploads_delayed"] > 0

@@ -80,6 +80,9 @@ class HttpReader {
   std::size_t unread_bytes() const { return input_.size() - used_; }
   /// That, and an incomplete request.
   std::size_t held_bytes() const;
+  /// Of the body being read, with what is announced but has not arrived.
+  std::size_t body_bytes() const { return request_.body.size() + content_left_; }
+  bool is_chunked() const { return is_chunked_; }
 
   enum class Waiting : std::uint8_t { no, for_body, for_continue };
   /// Tells once for each request that its header is complete and its body is not.

@@ -74,6 +74,8 @@ class Frontend {
   virtual void run_timers(Instant now) = 0;
   /// The node wakes by this time; Instant::far_future() if no timer is set.
   virtual Instant next_timer() const = 0;
+  /// See UploadTurns::note_spare_time().
+  virtual void note_spare_time(Duration time) = 0;
   /// Bytes of unfinished requests and unsent responses.
   virtual std::size_t held_bytes() const = 0;
   /// Adds its counters and gauges; their names begin with "node.".

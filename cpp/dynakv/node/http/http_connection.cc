@@ -16,6 +16,13 @@ bool HttpConnection::is_ahead() const {
   return !is_reading && reader_.unread_bytes() > kHttpRequestBytesMax;
 }
 
+UploadProgress HttpConnection::progress() const {
+  return {.number = body_count_,
+          .bytes = state_ == State::reading_body ? reader_.body_bytes() : 0,
+          .is_size_known = !reader_.is_chunked(),
+          .is_serving = state_ == State::serving};
+}
+
 void HttpConnection::advance(Now now, Bytes& out, std::size_t unsent) {
   if (state_ == State::blocked) state_ = State::reading;
   if (unsent == 0) reports_write_ = false;
@@ -53,6 +60,7 @@ void HttpConnection::await_body(Now now, Bytes& out) {
     return reject(now, std::move(*refused), out);
   }
   state_ = State::reading_body;
+  ++body_count_;
   deadline_ = now.steady + kHttpPageMax;
   if (waiting == HttpReader::Waiting::for_continue) out += "HTTP/1.1 100 Continue\r\n\r\n";
 }

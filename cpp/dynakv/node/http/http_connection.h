@@ -15,6 +15,7 @@
 
 #include "dynakv/adapters/beast/beast_http.h"
 #include "dynakv/base/time.h"
+#include "dynakv/node/net/upload_turns.h"
 
 namespace dynakv {
 
@@ -65,6 +66,7 @@ class HttpConnection {
   /// It has answered a request that may have written, so its output must not be lost lightly.
   bool reports_write() const { return reports_write_; }
   std::size_t held_bytes() const { return reader_.held_bytes(); }
+  UploadProgress progress() const;
 
  private:
   enum class State : std::uint8_t { reading, reading_body, blocked, serving, delaying, closing };
@@ -83,6 +85,7 @@ class HttpConnection {
   /// The method and `keeps_open` of the request being answered.
   HttpRequest asked_;
   HttpAnswer delayed_;
+  std::uint64_t body_count_ = 0;
   bool has_ended_input_ = false;
   /// The client may still be sending when the connection ends.
   bool lingers_ = false;

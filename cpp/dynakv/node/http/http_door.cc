@@ -45,10 +45,10 @@ void HttpDoor::drive(ConnectionId connection, const Input& input) {
   if (found == visitors_.end()) return;
   Visitor& visitor = found->second;
   HttpConnection& machine = visitor.machine;
+  const Now now = now_();
   bool has_thrown = true;
   transport_->isolate(connection, [&] {
     if (Bytes* out = transport_->output(connection)) {
-      const Now now = now_();
       input(machine, now, *out);
       machine.advance(now, *out, transport_->output_bytes(connection));
     }
@@ -60,7 +60,8 @@ void HttpDoor::drive(ConnectionId connection, const Input& input) {
   deadlines_.set(connection, machine.deadline());
   if (machine.is_blocked()) blocked_.insert(connection);
   if (api_ || machine.is_blocked() || !machine.is_ahead()) {
-    return transport_->set_reading_paused(connection, machine.is_ahead());
+    const bool awaits_turn = turns_.follow(now.steady, connection, machine.progress());
+    return transport_->set_reading_paused(connection, awaits_turn || machine.is_ahead());
   }
   transport_->close(connection);
   handle_closed(connection, "too much request data while a response was pending");
@@ -86,6 +87,11 @@ void HttpDoor::run_timers(Instant now) {
 }
 
 void HttpDoor::flush() {
+  while (turns_.has_waiting()) {
+    const auto connection = turns_.take_granted(now_().steady);
+    if (!connection) break;
+    drive(*connection, [](HttpConnection&, Now, Bytes&) {});
+  }
   transport_->flush();
   if (!blocked_.empty()) {
     for (const ConnectionId connection : std::exchange(blocked_, {})) {
@@ -187,6 +193,7 @@ void HttpDoor::finish(ConnectionId connection, const HttpAnswer& answer) {
 void HttpDoor::handle_closed(ConnectionId connection, const std::string&) {
   deadlines_.cancel(connection);
   blocked_.erase(connection);
+  turns_.forget(connection);
   departures_(connection, true);
   const auto visitor = visitors_.extract(connection);
   if (canary(FrontendCanary::closed_input_stays_counted)) return;

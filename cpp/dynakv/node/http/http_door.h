@@ -8,6 +8,8 @@
 // Threads: that of its reactor.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -45,6 +47,8 @@ struct HttpApiLimits {
   HttpAnswer (*refusal)(int status, const Error& error, bool in_doubt) = nullptr;
   /// May refuse a request before its body is read.
   std::function<std::optional<HttpAnswer>(const HttpCall& call)> screen;
+  /// See UploadTurns.
+  std::function<bool()> is_memory_scarce;
 };
 
 /// The response to a method other than GET and HEAD outside the data API.
@@ -81,7 +85,9 @@ class HttpDoor final : private TransportHandler {
 
   /// Ends connections whose time is over.
   void run_timers(Instant now);
-  Instant next_timer() const { return deadlines_.next(); }
+  Instant next_timer() const { return std::min(deadlines_.next(), turns_.next_look()); }
+  void note_spare_time(Duration time) { turns_.note_spare_time(time); }
+  std::uint64_t uploads_delayed() const { return turns_.delayed_count(); }
   void flush();
   std::size_t held_bytes() const { return input_bytes_ + transport_->output_bytes(); }
   void close() { transport_->close_all(); }
@@ -124,6 +130,7 @@ class HttpDoor final : private TransportHandler {
   std::set<ConnectionId> blocked_;
   std::size_t input_bytes_ = 0;
   TimerQueue<ConnectionId> deadlines_;
+  UploadTurns turns_{api_ ? api_->is_memory_scarce : nullptr};
   /// Last: its end may not call into what is gone already.
   std::unique_ptr<Transport> transport_;
 };

@@ -30,7 +30,8 @@ std::optional<HttpApiLimits> HttpFrontend::api_limits() {
       .body_bytes_max = std::max(kApiBodyBytesMax, 2 * options.protocol.admission.value_bytes_max),
       .held_bytes_max = frontend_budget(options),
       .refusal = problem_with_status,
-      .screen = [this](const HttpCall& call) { return router_.screen(call); }};
+      .screen = [this](const HttpCall& call) { return router_.screen(call); },
+      .is_memory_scarce = [this] { return context_.service->is_memory_scarce(); }};
 }
 
 Result<std::string> HttpFrontend::listen(const std::string& address, bool any_interface) {
@@ -72,6 +73,7 @@ void HttpFrontend::add_to(std::map<std::string, std::uint64_t>& counters) const 
   counters["node.http_api_port"] = port_;
   counters["node.http_api_requests"] = api->request_count();
   counters["node.http_api_errors"] = api->error_count();
+  counters["node.uploads_delayed"] += door_.uploads_delayed();
 }
 
 }  // namespace dynakv

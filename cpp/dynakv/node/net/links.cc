@@ -229,7 +229,6 @@ void Links::await_turn(Link& link) {
   const Instant now = handler_.link_now().steady;
   const auto message = link.reader.unfinished();
   if (!message || !turns_.must_wait(now, link.connection, *message, link.input_bytes)) return;
-  ++counters_.uploads_delayed;
   transport_.set_reading_paused(link.connection, true);
   turns_notice_at_ = std::min(turns_notice_at_, now + TransferNotice::kFirstAfter);
 }

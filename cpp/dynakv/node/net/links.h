@@ -113,7 +113,6 @@ struct LinkCounters {
   /// Messages for peers that were not connected.
   std::uint64_t sends_missed = 0;
   /// Large requests that have waited for their turn.
-  std::uint64_t uploads_delayed = 0;
 };
 
 class Links final : private TransportHandler {
@@ -185,6 +184,7 @@ class Links final : private TransportHandler {
   /// Goes on to read the large requests whose turn has come.
   void grant_turns(Instant now);
   void note_spare_time(Duration time) { turns_.note_spare_time(time); }
+  std::uint64_t uploads_delayed() const { return turns_.delayed_count(); }
   /// Ends handshakes that are too old and dials again what is due.
   void run_timers(Instant now);
   Instant next_timer() const;

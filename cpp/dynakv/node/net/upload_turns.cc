@@ -25,13 +25,26 @@ bool UploadTurns::must_wait(Instant now, ConnectionId connection,
   sender.waits_since = now;
   line_.emplace(sender.finish, connection);
   arrivals_.emplace(now, connection);
+  ++delayed_count_;
   return true;
+}
+
+bool UploadTurns::follow(Instant now, ConnectionId connection, const UploadProgress& progress) {
+  const bool is_large = progress.bytes >= kLargeRequestBytes;
+  const RequestId request{progress.number};
+  std::erase_if(turns_, [&](const Turn& turn) {
+    return turn.connection == connection &&
+           (is_large ? turn.request != request : !progress.is_serving);
+  });
+  const std::size_t length = progress.is_size_known ? progress.bytes : 0;
+  return is_large && must_wait(now, connection, {request, length}, progress.bytes);
 }
 
 bool UploadTurns::has_room_for(Instant now, std::size_t bytes) {
   std::erase_if(turns_, [&](const Turn& turn) {
     return turn.ends_at <= now || turn.ends_at_spare_time <= spare_time_;
   });
+  if (is_memory_scarce_ && is_memory_scarce_()) return false;
   for (const Turn& turn : turns_) bytes += turn.bytes;
   return turns_.empty() || bytes <= kUploadWindowBytes;
 }
@@ -48,7 +61,7 @@ void UploadTurns::grant(Instant now, ConnectionId connection) {
 std::optional<ConnectionId> UploadTurns::take_granted(Instant now) {
   if (line_.empty()) return std::nullopt;
   looked_at_ = now;
-  const bool is_overdue = now - arrivals_.begin()->first >= kWaitMax;
+  const bool is_overdue = now - arrivals_.begin()->first >= wait_max_;
   const ConnectionId next = is_overdue ? arrivals_.begin()->second : line_.begin()->second;
   if (!has_room_for(now, senders_.at(next).bytes) && !is_overdue) return std::nullopt;
   grant(now, next);

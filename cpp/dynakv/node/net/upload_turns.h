@@ -4,7 +4,7 @@
 // A turn lasts from the request's first bytes to its reply. The client that has recently sent least
 // is next (start-time fair queueing).
 //
-// Invariant 1: no request waits longer than kWaitMax.
+// Invariant 1: no request waits longer than kWaitMax, or kFrontendWaitMax.
 // Invariant 2: a slow sender or a request that waits for a peer is no load. It holds its turn until
 // the node has had kSpareLease of spare time, and for at most kLease.
 //
@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -29,17 +30,40 @@ inline constexpr std::size_t kLargeRequestBytes = 64U << 10;
 /// Of the requests that have a turn together. One always has.
 inline constexpr std::size_t kUploadWindowBytes = 10U << 20;
 
+/// The state of a connection whose requests arrive one after the other, and have no IDs.
+struct UploadProgress {
+  /// Of the request that is arriving; any number that differs from the previous request's.
+  std::uint64_t number = 0;
+  /// What has arrived of it or is announced; zero between requests.
+  std::size_t bytes = 0;
+  /// Whether little more than that will follow.
+  bool is_size_known = true;
+  /// An earlier request has no reply yet.
+  bool is_serving = false;
+};
+
 class UploadTurns {
  public:
   static constexpr Duration kLease = seconds(1);
   static constexpr Duration kSpareLease = milliseconds(80);
-  /// Less than the time after which a client gives up a connection that takes no bytes.
+  /// Less than the time after which a native client gives up a connection that takes no bytes.
   static constexpr Duration kWaitMax = seconds(5);
+  /// Redis and HTTP clients have no such limit. This is half the time that an HTTP body may take.
+  static constexpr Duration kFrontendWaitMax = seconds(15);
+
+  UploadTurns() = default;
+  /// For a front end, whose requests hold several copies of their values while they wait for peers.
+  /// While `is_memory_scarce`, only overdue requests get a turn.
+  explicit UploadTurns(std::function<bool()> is_memory_scarce)
+      : wait_max_(kFrontendWaitMax), is_memory_scarce_(std::move(is_memory_scarce)) {}
 
   /// A connection's input has ended inside this message, of which so many bytes are kept. Returns
   /// whether the connection must now be left unread, until take_granted() names it.
   bool must_wait(Instant now, ConnectionId connection, const FrameReader::Unfinished& message,
                  std::size_t kept_bytes);
+  /// Replaces must_wait() and note_reply() in a front end, after each step of a connection. Its
+  /// turn ends when it serves nothing, or when its next large request begins.
+  bool follow(Instant now, ConnectionId connection, const UploadProgress& progress);
   void note_reply(ConnectionId connection, RequestId request);
   /// The node's loop has been idle for so long, and its disk was not behind.
   void note_spare_time(Duration time) { spare_time_ = spare_time_ + time; }
@@ -54,6 +78,7 @@ class UploadTurns {
   bool has_turns() const { return !turns_.empty(); }
   std::vector<ConnectionId> waiting() const;
   bool has_waiting() const { return !line_.empty(); }
+  std::uint64_t delayed_count() const { return delayed_count_; }
 
  private:
   struct Sender {
@@ -77,6 +102,8 @@ class UploadTurns {
   bool has_room_for(Instant now, std::size_t bytes);
   void grant(Instant now, ConnectionId connection);
 
+  Duration wait_max_ = kWaitMax;
+  std::function<bool()> is_memory_scarce_;
   std::map<ConnectionId, Sender> senders_;
   /// By Sender::finish.
   std::set<std::pair<std::uint64_t, ConnectionId>> line_;
@@ -84,6 +111,7 @@ class UploadTurns {
   std::set<std::pair<Instant, ConnectionId>> arrivals_;
   std::vector<Turn> turns_;
   std::uint64_t served_ = 0;
+  std::uint64_t delayed_count_ = 0;
   Duration spare_time_;
   Instant looked_at_;
 };

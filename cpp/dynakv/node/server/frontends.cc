@@ -64,6 +64,10 @@ Instant Frontends::next_timer() const {
   return next;
 }
 
+void Frontends::note_spare_time(Duration time) {
+  for (const Entry& entry : entries_) entry.frontend->note_spare_time(time);
+}
+
 std::size_t Frontends::held_bytes() const {
   std::size_t bytes = 0;
   for (const Entry& entry : entries_) bytes += entry.frontend->held_bytes();

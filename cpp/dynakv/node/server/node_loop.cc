@@ -216,7 +216,9 @@ void NodeLoop::turn() {
   end_turn();
   const Duration idle = clock_.take_idle();
   runner_->note_idle(idle);
-  if (idle != Duration{} && !disk_->is_behind()) links_.note_spare_time(idle);
+  if (idle == Duration{} || disk_->is_behind()) return;
+  links_.note_spare_time(idle);
+  frontends_.note_spare_time(idle);
 }
 
 void NodeLoop::end_turn() {

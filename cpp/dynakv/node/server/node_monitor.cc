@@ -30,7 +30,7 @@ std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& source
   count("disk_full_retries", steps.disk_full_retries);
   count("messages_received", links.messages_received);
   count("dials", links.dials);
-  count("uploads_delayed", links.uploads_delayed);
+  count("uploads_delayed", sources.links.uploads_delayed());
   count("handshakes_refused", links.handshakes_refused);
   count("handshakes_timed_out", links.handshakes_timed_out);
   count("protocol_errors", links.protocol_errors);

@@ -58,5 +58,33 @@ TEST_F(Uploads, DoNotWaitLongForThoseThatNeverEnd) {
   EXPECT_FALSE(turns.has_waiting());
 }
 
+TEST_F(Uploads, OfAFrontEndHoldOneTurnForEachConnectionUntilItServesNothing) {
+  const ConnectionId first{1};
+  const ConnectionId late{10};
+  EXPECT_FALSE(turns.follow(now, late, {.number = 1, .bytes = kLargeRequestBytes - 1}));
+  EXPECT_FALSE(turns.follow(now, first, {.number = 2, .bytes = kLarge, .is_serving = true}));
+  EXPECT_TRUE(turns.follow(now, late, {.number = 1, .bytes = kLarge}));
+  EXPECT_FALSE(turns.follow(now, first, {.number = 3, .is_serving = true}));
+  EXPECT_EQ(turns.take_granted(now), std::nullopt);
+  EXPECT_TRUE(turns.follow(now, late, {.number = 1, .bytes = kLarge}));
+  EXPECT_FALSE(turns.follow(now, first, {.number = 3}));
+  EXPECT_EQ(turns.take_granted(now), late);
+  EXPECT_FALSE(turns.follow(now, late, {.number = 1, .bytes = kLarge}));
+  EXPECT_EQ(turns.delayed_count(), 1U);
+}
+
+TEST(FrontendUploads, WaitWhileMemoryIsScarceButNotWithoutEnd) {
+  bool is_scarce = true;
+  UploadTurns turns([&is_scarce] { return is_scarce; });
+  const Instant now;
+  EXPECT_TRUE(turns.follow(now, ConnectionId{1}, {.bytes = kLarge}));
+  EXPECT_TRUE(turns.follow(now, ConnectionId{2}, {.bytes = kUploadWindowBytes}));
+  EXPECT_EQ(turns.take_granted(now + UploadTurns::kWaitMax), std::nullopt);
+  is_scarce = false;
+  EXPECT_EQ(turns.take_granted(now + UploadTurns::kWaitMax), ConnectionId{1});
+  is_scarce = true;
+  EXPECT_EQ(turns.take_granted(now + UploadTurns::kFrontendWaitMax), ConnectionId{2});
+}
+
 }  // namespace
 }  // namespace dynakv

@@ -57,6 +57,7 @@ class Pipeline {
   bool has_started_any() const { return has_started_any_; }
   bool is_delayed() const;
   std::size_t unread_bytes() const { return backlog_bytes_ + parser_.unread_bytes(); }
+  UploadProgress progress() const { return parser_.progress(!is_idle()); }
   /// Input, arguments, working memory, and replies that advance() has not given out.
   std::size_t held_bytes() const;
 

@@ -242,7 +242,10 @@ void RespFrontend::advance(ConnectionId connection, Client& client) {
   // Client libraries write a whole pipeline before they read its first reply.
   const std::size_t unread_bytes_max =
       has_room ? kUnreadInputBytesMax : frontend_budget(options) / 4;
-  transport_->set_reading_paused(connection, pipeline.unread_bytes() > unread_bytes_max);
+  const bool awaits_turn =
+      turns_.follow(server_.context.service.now().steady, connection, pipeline.progress());
+  transport_->set_reading_paused(connection,
+                                 awaits_turn || pipeline.unread_bytes() > unread_bytes_max);
 
   const bool has_run_all = client.has_ended_input && has_room && !client.is_ready;
   const bool is_finished = pipeline.is_idle() && (pipeline.has_ended() || has_run_all);
@@ -251,6 +254,7 @@ void RespFrontend::advance(ConnectionId connection, Client& client) {
     held_bytes_ -= client.counted_bytes;
     login_deadlines_.cancel(connection);
     wake_times_.cancel(connection);
+    turns_.forget(connection);
     clients_.erase(connection);
   } else if (is_finished || !has_room) {
     wake_times_.set(connection, now_().steady + kOutputCheckInterval);
@@ -268,6 +272,8 @@ void RespFrontend::disconnect(ConnectionId connection, Client& client) {
 }
 
 void RespFrontend::flush() {
+  const Instant now = server_.context.service.now().steady;
+  while (const auto connection = turns_.take_granted(now)) wake(*connection);
   transport_->flush();
   if (held_bytes() > frontend_budget(server_.context.options)) evict_largest();
 }
@@ -306,8 +312,8 @@ void RespFrontend::run_timers(Instant now) {
 
 Instant RespFrontend::next_timer() const {
   if (!ready_.empty()) return now_().steady;
-  const Instant next =
-      std::min({login_deadlines_.next(), wake_times_.next(), server_.master.next_timer()});
+  const Instant next = std::min({login_deadlines_.next(), wake_times_.next(),
+                                 server_.master.next_timer(), turns_.next_look()});
   return clients_.empty() ? next : std::min(next, server_.failover.next_timer());
 }
 
@@ -323,6 +329,7 @@ void RespFrontend::add_to(std::map<std::string, std::uint64_t>& counters) const 
   counters["node.resp_connections_refused"] =
       server_.connections_refused + transport_->counters().refused_full;
   counters["node.resp_connections_evicted"] = server_.connections_evicted;
+  counters["node.uploads_delayed"] += turns_.delayed_count();
 }
 
 }  // namespace dynakv

@@ -18,6 +18,7 @@
 
 #include "dynakv/base/timer_queue.h"
 #include "dynakv/node/frontend/frontend.h"
+#include "dynakv/node/net/upload_turns.h"
 #include "dynakv/node/resp/connection/pipeline.h"
 
 namespace dynakv {
@@ -32,6 +33,7 @@ class RespFrontend final : public Frontend, private TransportHandler {
   void flush() override;
   void run_timers(Instant now) override;
   Instant next_timer() const override;
+  void note_spare_time(Duration time) override { turns_.note_spare_time(time); }
   std::size_t held_bytes() const override { return held_bytes_ + transport_->output_bytes(); }
   void add_to(std::map<std::string, std::uint64_t>& counters) const override;
   void introduce(NodeSettings& settings) const override;
@@ -90,6 +92,7 @@ class RespFrontend final : public Frontend, private TransportHandler {
   /// For clients that wait after a failed login, or until their output has drained, which the
   /// transport does not report.
   TimerQueue<ConnectionId> wake_times_;
+  UploadTurns turns_{[this] { return server_.context.service.is_memory_scarce(); }};
   std::size_t held_bytes_ = 0;
   /// Last, so that it calls into nothing that is destroyed.
   std::unique_ptr<Transport> transport_;

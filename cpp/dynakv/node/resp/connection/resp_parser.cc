@@ -16,6 +16,8 @@ constexpr std::int64_t kAnonymousArgumentCountMax = 10;
 constexpr std::int64_t kAnonymousBulkLengthMax = std::int64_t{16} << 10;
 /// An idle connection keeps at most this much of its input buffer.
 constexpr std::size_t kKeptInputBytes = std::size_t{4} << 10;
+/// SET has at most this many arguments from its value on.
+constexpr std::size_t kTrailingArgumentCountMax = 5;
 
 bool is_blank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
@@ -96,6 +98,13 @@ std::optional<RespRequest> RespParser::next(const RespLimits& limits) {
   return std::exchange(found_, std::nullopt);
 }
 
+UploadProgress RespParser::progress(bool is_serving) const {
+  return {.number = array_count_,
+          .bytes = is_skipping_ ? 0 : command_bytes_ + bulk_left_,
+          .is_size_known = arguments_left_ <= kTrailingArgumentCountMax,
+          .is_serving = is_serving};
+}
+
 std::optional<BytesView> RespParser::read_line(const char* too_long) {
   const BytesView unread = BytesView(input_).substr(position_, kRespLineBytesMax);
   const std::size_t end = unread.find('\n', searched_);
@@ -128,6 +137,7 @@ bool RespParser::read_command_start(const RespLimits& limits) {
     return reject("unauthenticated multibulk length");
   }
   if (*count <= 0) return true;
+  ++array_count_;
   arguments_left_ = static_cast<std::size_t>(*count);
   arguments_.reserve(std::min<std::size_t>(arguments_left_, kAnonymousArgumentCountMax));
   state_ = State::bulk_header;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "dynakv/base/bytes.h"
+#include "dynakv/node/net/upload_turns.h"
 
 namespace dynakv {
 
@@ -54,6 +55,8 @@ class RespParser {
   std::size_t unread_bytes() const { return input_.size() - position_; }
   /// That, and the arguments of an incomplete command.
   std::size_t held_bytes() const { return input_.size() + command_bytes_; }
+  /// A command that is being skipped has no bytes.
+  UploadProgress progress(bool is_serving) const;
 
  private:
   enum class State : std::uint8_t { command, bulk_header, bulk_data, bulk_end };
@@ -78,6 +81,7 @@ class RespParser {
   bool is_skipping_ = false;
   std::vector<Bytes> arguments_;
   std::size_t command_bytes_ = 0;
+  std::uint64_t array_count_ = 0;
   std::optional<RespRequest> found_;
 };
 
