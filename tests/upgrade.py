@@ -1,7 +1,8 @@
 """./dev upgrade: a rolling upgrade from an earlier release to this one, under load, and back.
 
 Three processes of the earlier release take writes. They are stopped and started with this release,
-one after the other, and then with the earlier one again. No acknowledged write may be missing.
+one after the other, and then with the earlier one again. Clients of both releases write all the
+time, and no acknowledged write may be missing.
 If the earlier release has collections, data types and the Redis protocol, those are written at each
 step and read through every node, and a counter is incremented all the time. The same goes for
 strong buckets, their locks and strong Redis databases.
@@ -60,7 +61,7 @@ class Process:
 class Writer(threading.Thread):
     """Writes new keys all the time, and remembers which were acknowledged."""
 
-    def __init__(self, client: dynakv.Client) -> None:
+    def __init__(self, client: dynakv.Client | dynakv.Bucket) -> None:
         super().__init__(daemon=True)
         self._client = client
         self._is_over = threading.Event()
@@ -83,6 +84,46 @@ class Writer(threading.Thread):
         """End after the write that is under way."""
         self._is_over.set()
         self.join(PATIENCE_S)
+
+
+def write_until_input_ends(addresses: list[str]) -> int:
+    """Run a `Writer` under this interpreter's release. After each input line, check its writes."""
+    with dynakv.connect(addresses, connect_timeout=PATIENCE_S) as client:
+        bucket = client.bucket("earlier-client")
+        writer = Writer(bucket)
+        writer.start()
+        counts, lost = [0], 0
+        for _ in sys.stdin:
+            acked = list(writer.acked)
+            counts.append(len(acked))
+            lost += missing(bucket, acked[counts[-2] :])
+            print(flush=True)
+        writer.halt()
+        lost += missing(bucket, writer.acked)
+    summary = f"{len(writer.acked):,} writes acknowledged, {lost} missing, {writer.failed} failed"
+    print(f"client of {dynakv.__version__}: {summary}", file=sys.stderr)
+    return 1 if lost or len(set(counts)) < len(counts) else 0
+
+
+class EarlierClient:
+    """`write_until_input_ends` in a process of the earlier release."""
+
+    def __init__(self, python: str, addresses: list[str]) -> None:
+        script = f"from tests.upgrade import *; sys.exit(write_until_input_ends({addresses!r}))"
+        pipe = subprocess.PIPE
+        self._process = subprocess.Popen([python, "-c", script], stdin=pipe, stdout=pipe, bufsize=0)
+
+    def check(self) -> None:
+        """Let it read what it has written since the last call, which must not be nothing."""
+        assert self._process.stdin
+        assert self._process.stdout
+        self._process.stdin.write(b"\n")
+        self._process.stdout.readline()
+
+    def finish(self) -> bool:
+        """Return whether all its checks have passed."""
+        self._process.communicate(timeout=PATIENCE_S)
+        return self._process.returncode == 0
 
 
 class Incrementer(threading.Thread):
@@ -163,7 +204,16 @@ def wait_for_all(client: dynakv.Client) -> None:
         pause.wait(0.1)
 
 
-def missing(client: dynakv.Client, acked: list[str]) -> int:
+def creates_bucket_or_says_why(client: dynakv.Client, name: str) -> bool:
+    """Create a bucket with quorums that nodes before 0.5.0 would refuse in a layout."""
+    try:
+        client.admin.create_bucket(name, r=1, w=1, timeout=PATIENCE_S)
+    except dynakv.ConfigError as error:
+        return "all members are upgraded" in str(error)
+    return True
+
+
+def missing(client: dynakv.Client | dynakv.Bucket, acked: list[str]) -> int:
     """Count acknowledged writes that reads do not find."""
     found = client.get_many(acked)
     return sum(isinstance(each, dynakv.DynakvError) or not each.exists for each in found.values())
@@ -194,6 +244,7 @@ def main() -> int:
             wait_for_all(client)
             writer = Writer(client)
             writer.start()
+            earlier_client = EarlierClient(earlier, list(members.values()))
             check, incrementers = FeatureCheck(client, nodes, kinds), []
             for kind in kinds:
                 kind.create_buckets(client)
@@ -205,7 +256,10 @@ def main() -> int:
                     node.stop()
                     node.start(python)
                     wait_for_all(client)
+                    if strong in kinds:
+                        failures += not creates_bucket_or_says_why(client, release + node.name)
                     failures += check.step()
+                earlier_client.check()
                 acked = list(writer.acked)
                 lost = missing(client, acked)
                 failures += lost
@@ -214,6 +268,7 @@ def main() -> int:
                     listed = sum(1 for _ in client.scan())
                     failures += listed < len(acked)
                     print(f"  {listed:,} keys listed")
+            failures += not earlier_client.finish()
             writer.halt()
             print(f"{writer.failed} writes failed meanwhile")
             failures += sum(not each.finish() for each in incrementers)

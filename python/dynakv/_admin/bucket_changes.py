@@ -201,8 +201,9 @@ def _takes_quorums_only_if_empty(layout: Layout, bucket: bytes, texts: dict[str,
 def _has_older_members(layout: Layout) -> Steps[bool]:
     """Whether a member runs 0.4.0 or older, which refuses such quorums even for an empty bucket."""
     answers = (yield _ask_nodes([member.id for member in layout.members], b"")).take_statuses()
+    # A status has no version, but every node since 0.5.0 has this counter.
     return any(
-        not isinstance(each, DynakvError) and "replica_gets" not in each["counters"]
+        not isinstance(each, DynakvError) and "reap_pass_ms" not in each["counters"]
         for each in answers
     )
 
