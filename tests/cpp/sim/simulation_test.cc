@@ -9,6 +9,8 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/sim/cluster/simulation.h"
+#include "dynakv/sim/oracle/oracle.h"
+#include "dynakv/sim/plan/plan_strong.h"
 #include "dynakv/sim/run/many_nodes.h"
 #include "dynakv/sim/run/run.h"
 #include "dynakv/sim/run/shrink.h"
@@ -132,6 +134,18 @@ TEST(Simulation, TheSameSeedGivesTheSameTraceAndAnotherOneDoesNot) {
     EXPECT_EQ(first.event_count, second.event_count);
     EXPECT_NE(first.trace_hash, run_plan(draw_plan(seed + 100, limits)).trace_hash);
   }
+}
+
+TEST(Simulation, CountsTheOperationsOnStrongBuckets) {
+  EXPECT_GT(run_plan(draw_plan(1, strong_plan_limits())).acked_writes, 0U);
+}
+
+TEST(Simulation, ReportsTheBytesOfKeysAsText) {
+  Simulation simulation({.node_count = 1, .seed = 1});
+  const Plan plan;
+  Oracle oracle(simulation, plan);
+  oracle.report("I36", "key \x1b\xff\n  client \r");
+  EXPECT_EQ(oracle.violations().at(0).detail, "key \\x1b\\xff\n  client \\x0d");
 }
 
 // Equal on every compiler: own generator, own distributions, no floating point in decisions.

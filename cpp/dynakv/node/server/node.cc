@@ -149,7 +149,7 @@ Status Node::stop(Duration timeout) {
   parts_->loop.request_end(NodeLoop::End::graceful);
   const auto has_ended = [](const NodeBoard& board) { return board.ended; };
   if (parts_->loop.board().wait(timeout, has_ended)) return stop();
-  return fail(ErrorCode::timeout, "the node is still stopping; it is waiting for disk I/O");
+  return fail(ErrorCode::timeout, "the node is still stopping; it waits for requests or disk I/O");
 }
 
 void Node::kill() { parts_->end(NodeLoop::End::kill); }

@@ -39,7 +39,14 @@ Oracle::Oracle(const Simulation& simulation, const Plan& plan)
 }
 
 void Oracle::report(const std::string& invariant, const std::string& detail) {
-  violations_.push_back({invariant, detail, cluster_.simulation().now()});
+  // Keys and values may have any bytes, and the report goes to a terminal.
+  std::string text;
+  BytesView rest = detail;
+  for (std::size_t end; (end = rest.find('\n')) != BytesView::npos; rest.remove_prefix(end + 1)) {
+    text += printable(rest.substr(0, end), end) + "\n";
+  }
+  text += printable(rest, rest.size());
+  violations_.push_back({invariant, std::move(text), cluster_.simulation().now()});
 }
 
 void Oracle::operation_started(OperationId id, Started operation) {

@@ -44,6 +44,8 @@ class Oracle {
   void node_lost_data(int node, FaultKind how) { faults_.node_lost_data(node, how); }
   void process_ended(int node, ProcessEnd how) { faults_.process_ended(node, how); }
 
+  /// Adds an operation that is checked elsewhere to the totals.
+  void count(const Reply& reply) { history_.count(reply); }
   /// Records a violation that was found elsewhere.
   void report(const std::string& invariant, const std::string& detail);
 

@@ -44,18 +44,21 @@ void RunHistory::note_started(OperationId id, Started operation) {
   pending_[id] = std::move(operation);
 }
 
+void RunHistory::count(const Reply& reply) {
+  if (holds_alternative<GetReply>(reply.outcome)) ++answered_gets_;
+  if (holds_alternative<WriteReply>(reply.outcome)) ++acked_writes_;
+  if (holds_alternative<ErrorReply>(reply.outcome)) ++failed_operations_;
+}
+
 std::optional<Started> RunHistory::note_ended(const Reply& reply) {
   auto entry = pending_.extract(reply.operation);
   if (entry.empty()) return std::nullopt;
   Started& started = entry.mapped();
   Outcome outcome = Outcome::pending;
-  if (holds_alternative<GetReply>(reply.outcome)) {
-    ++answered_gets_;
-  } else if (holds_alternative<WriteReply>(reply.outcome)) {
-    ++acked_writes_;
+  count(reply);
+  if (holds_alternative<WriteReply>(reply.outcome)) {
     outcome = Outcome::acknowledged;
   } else if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
-    ++failed_operations_;
     outcome = error->in_doubt ? Outcome::in_doubt : Outcome::failed;
   }
   if (started.planned.kind != PlannedKind::get) {

@@ -127,6 +127,8 @@ class RunHistory {
   void note_started(OperationId id, Started operation);
   /// Returns the operation, or nullopt if it was not pending.
   std::optional<Started> note_ended(const Reply& reply);
+  /// Only adds it to the totals.
+  void count(const Reply& reply);
   /// Gives the key a history, so that disk checks include it.
   void note_key(const SimKey& key) { keys_.try_emplace(key); }
   void note_try(int client, RequestId id, const WriteRequest& request);

@@ -19,6 +19,7 @@ bool StrongCaller::take(const Reply& reply) {
   using End = checks::StrongCall::End;
   auto own = pending_.extract(reply.operation);
   if (!own) return false;
+  oracle_.count(reply);
   auto& [call, then] = own.mapped();
   if (const auto* error = get_if<ErrorReply>(&reply.outcome)) {
     const ErrorCode code = error->error.code;
