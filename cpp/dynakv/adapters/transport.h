@@ -116,6 +116,8 @@ class Transport {
   /// While true, nothing is read from the connection. One read that is under way may still be
   /// delivered.
   virtual void set_reading_paused(ConnectionId connection, bool paused) = 0;
+  /// During handle_bytes(): whether the other side has closed after sending these bytes.
+  virtual bool is_input_over(ConnectionId connection) = 0;
 
   /// One write for each connection with output.
   virtual void flush() = 0;

@@ -77,6 +77,8 @@ class SimTransport final : public Transport {
   void finish(ConnectionId connection) override;
   void close_all() override;
   void set_reading_paused(ConnectionId connection, bool paused) override;
+  /// Its clients end their input early on purpose, and await all replies.
+  bool is_input_over(ConnectionId) override { return false; }
   void flush() override;
   const TransportCounters& counters() const override { return counters_; }
   std::size_t connection_count() const override { return connections_.size(); }

@@ -2,13 +2,15 @@
 
 import json
 import re
+import socket
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
 import dynakv
 import pytest
 
-from tests.resp_client import RespClient
+from tests.resp_client import RespClient, encode, host_and_port
 
 pytestmark = pytest.mark.slow
 
@@ -108,3 +110,38 @@ def test_more_large_writers_than_fit_into_a_port_s_memory_all_succeed(write):
     ):
         list(pool.map(lambda i: write(cluster, f"file{i}", value), range(16)))
         assert cluster.client().admin.status()[0].counters["node.uploads_delayed"] > 0
+
+
+def redis_uploads(value):
+    stalled = b"*3\r\n$3\r\nSET\r\n$1\r\ns\r\n$%d\r\n" % (7 << 20)
+    return "resp_addresses", stalled, encode("MSET", "key", value, *"abcdef")
+
+
+def http_uploads(value):
+    head = b"PUT /v1/buckets/db0/keys/key HTTP/1.1\r\nHost: localhost\r\n"
+    chunks = b"Transfer-Encoding: chunked\r\n\r\n%x\r\n%b\r\n0\r\n\r\n" % (len(value), value)
+    return "http_addresses", head + b"Content-Length: %d\r\n\r\n" % (7 << 20), head + chunks
+
+
+@pytest.mark.parametrize("uploads", [redis_uploads, http_uploads])
+@pytest.mark.parametrize("waits", [False, True])
+def test_a_write_whose_client_left_during_a_long_wait_is_dropped(uploads, waits):
+    """The client may have written a newer value since."""
+    value = bytes(700 << 10)
+    port, stalled, whole = uploads(value)
+    with dynakv.LocalCluster(1, resp=True, http_api=True) as cluster, ExitStack() as stack:
+
+        def send(request):
+            address = host_and_port(getattr(cluster, port)[0])
+            connection = stack.enter_context(socket.create_connection(address, timeout=60))
+            connection.sendall(request)
+            return connection
+
+        kv = cluster.client()
+        # Each holds a turn for 80 ms, and they go before a request of unknown size.
+        for _ in range(30 if waits else 0):
+            send(stalled)
+        leaver = send(whole)
+        leaver.shutdown(socket.SHUT_WR)
+        assert bool(leaver.makefile("rb").read()) is not waits
+        assert kv.bucket("db0").get_value("key") == (None if waits else value)

@@ -179,6 +179,15 @@ void AsioTransport::set_reading_paused(ConnectionId id, bool paused) {
   if (!paused && connection->read_held) parts_->read(connection);
 }
 
+bool AsioTransport::is_input_over(ConnectionId id) {
+  const ConnectionPtr& connection = parts_->find(id);
+  if (connection == nullptr) return true;
+  char byte = 0;
+  asio::error_code error;
+  connection->socket.receive(asio::buffer(&byte, 1), tcp::socket::message_peek, error);
+  return error && error != asio::error::would_block;
+}
+
 void AsioTransport::flush() {
   // A write that fails tells the handler, which may ask for output of other connections.
   for (std::size_t i = 0; i < parts_->dirty.size(); ++i) {

@@ -84,6 +84,7 @@ class AsioTransport final : public Transport {
   void finish(ConnectionId connection) override;
   void close_all() override;
   void set_reading_paused(ConnectionId connection, bool paused) override;
+  bool is_input_over(ConnectionId connection) override;
   void flush() override;
   const TransportCounters& counters() const override;
   std::size_t connection_count() const override;

@@ -96,7 +96,7 @@ void DataService::Operations::keep(std::size_t index, Outcome&& outcome) {
 
 DataService::DataService(const NodeOptions& options, Random random, RingSource ring_source)
     : value_bytes_max_(options.protocol.admission.value_bytes_max),
-      scarce_bytes_(options.protocol.admission.in_flight_bytes_max / 16),
+      ample_bytes_(options.protocol.admission.in_flight_bytes_max / 4),
       creates_strong_databases_(options.creates_strong_databases),
       random_(random),
       session_(service_client_options(options), random.stream("session"), std::move(ring_source)) {}

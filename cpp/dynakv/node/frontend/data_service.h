@@ -147,8 +147,11 @@ class DataService {
   bool creates_strong_databases() const { return creates_strong_databases_; }
   /// Whether a new operation would spend its timeout in a queue, behind large values.
   bool is_congested() const { return session_.is_congested(node_); }
-  /// Whether the values in flight, with their copies, leave little of `in_flight_bytes_max`.
-  bool is_memory_scarce() const { return held_bytes_ >= scarce_bytes_; }
+  /// Whether so many more bytes would leave little of `in_flight_bytes_max`, since each value in
+  /// flight has several copies. A few small values never hold up a large one.
+  bool lacks_memory_for(std::size_t bytes) const {
+    return held_bytes_ >= ample_bytes_ / 4 && held_bytes_ + bytes > ample_bytes_;
+  }
   /// Whether the front ends have used their share of this turn. Long work must then suspend, and
   /// continue in a later one.
   bool is_slice_over() const { return is_slice_over_ && is_slice_over_(); }
@@ -202,7 +205,7 @@ class DataService {
   void finish(Reply&& reply);
 
   const std::size_t value_bytes_max_;
-  const std::size_t scarce_bytes_;
+  const std::size_t ample_bytes_;
   const bool creates_strong_databases_;
   const NodeCore* core_ = nullptr;
   TrafficMeter* meter_ = nullptr;

@@ -170,6 +170,8 @@ void HttpDoor::handle_open(ConnectionId connection, bool) {
 }
 
 void HttpDoor::handle_bytes(ConnectionId connection, BytesView bytes) {
+  if (turns_.has_waited_long(connection) && transport_->is_input_over(connection))
+    close(connection);
   drive(connection, [bytes](HttpConnection& machine, Now, Bytes&) { machine.receive(bytes); });
 }
 

@@ -48,7 +48,7 @@ struct HttpApiLimits {
   /// May refuse a request before its body is read.
   std::function<std::optional<HttpAnswer>(const HttpCall& call)> screen;
   /// See UploadTurns.
-  std::function<bool()> is_memory_scarce;
+  UploadTurns::MemoryCheck lacks_memory;
 };
 
 /// The response to a method other than GET and HEAD outside the data API.
@@ -130,7 +130,7 @@ class HttpDoor final : private TransportHandler {
   std::set<ConnectionId> blocked_;
   std::size_t input_bytes_ = 0;
   TimerQueue<ConnectionId> deadlines_;
-  UploadTurns turns_{api_ ? api_->is_memory_scarce : nullptr};
+  UploadTurns turns_{api_ ? api_->lacks_memory : nullptr};
   /// Last: its end may not call into what is gone already.
   std::unique_ptr<Transport> transport_;
 };

@@ -31,7 +31,8 @@ std::optional<HttpApiLimits> HttpFrontend::api_limits() {
       .held_bytes_max = frontend_budget(options),
       .refusal = problem_with_status,
       .screen = [this](const HttpCall& call) { return router_.screen(call); },
-      .is_memory_scarce = [this] { return context_.service->is_memory_scarce(); }};
+      .lacks_memory =
+          [this](std::size_t bytes) { return context_.service->lacks_memory_for(bytes); }};
 }
 
 Result<std::string> HttpFrontend::listen(const std::string& address, bool any_interface) {

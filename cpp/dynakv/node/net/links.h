@@ -112,7 +112,6 @@ struct LinkCounters {
   std::uint64_t messages_received = 0;
   /// Messages for peers that were not connected.
   std::uint64_t sends_missed = 0;
-  /// Large requests that have waited for their turn.
 };
 
 class Links final : private TransportHandler {
@@ -184,6 +183,7 @@ class Links final : private TransportHandler {
   /// Goes on to read the large requests whose turn has come.
   void grant_turns(Instant now);
   void note_spare_time(Duration time) { turns_.note_spare_time(time); }
+  /// Large requests that have waited for their turn.
   std::uint64_t uploads_delayed() const { return turns_.delayed_count(); }
   /// Ends handshakes that are too old and dials again what is due.
   void run_timers(Instant now);

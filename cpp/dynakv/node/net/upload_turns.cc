@@ -30,8 +30,11 @@ bool UploadTurns::must_wait(Instant now, ConnectionId connection,
 }
 
 bool UploadTurns::follow(Instant now, ConnectionId connection, const UploadProgress& progress) {
-  const bool is_large = progress.bytes >= kLargeRequestBytes;
+  const bool is_large = progress.bytes >= kLargeFrontendRequestBytes;
   const RequestId request{progress.number};
+  if (has_waited_long(connection) && (!is_large || senders_.at(connection).request != request)) {
+    long_waits_.erase(connection);
+  }
   std::erase_if(turns_, [&](const Turn& turn) {
     return turn.connection == connection &&
            (is_large ? turn.request != request : !progress.is_serving);
@@ -44,7 +47,7 @@ bool UploadTurns::has_room_for(Instant now, std::size_t bytes) {
   std::erase_if(turns_, [&](const Turn& turn) {
     return turn.ends_at <= now || turn.ends_at_spare_time <= spare_time_;
   });
-  if (is_memory_scarce_ && is_memory_scarce_()) return false;
+  if (lacks_memory_ && lacks_memory_(bytes)) return false;
   for (const Turn& turn : turns_) bytes += turn.bytes;
   return turns_.empty() || bytes <= kUploadWindowBytes;
 }
@@ -64,6 +67,7 @@ std::optional<ConnectionId> UploadTurns::take_granted(Instant now) {
   const bool is_overdue = now - arrivals_.begin()->first >= wait_max_;
   const ConnectionId next = is_overdue ? arrivals_.begin()->second : line_.begin()->second;
   if (!has_room_for(now, senders_.at(next).bytes) && !is_overdue) return std::nullopt;
+  if (now - senders_.at(next).waits_since >= kLongWait) long_waits_.insert(next);
   grant(now, next);
   return next;
 }
@@ -80,6 +84,7 @@ void UploadTurns::forget(ConnectionId connection) {
   line_.erase({at->second.finish, connection});
   arrivals_.erase({at->second.waits_since, connection});
   senders_.erase(at);
+  long_waits_.erase(connection);
   std::erase_if(turns_, [&](const Turn& turn) { return turn.connection == connection; });
 }
 

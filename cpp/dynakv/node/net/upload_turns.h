@@ -27,6 +27,8 @@ namespace dynakv {
 
 /// A smaller request needs no turn.
 inline constexpr std::size_t kLargeRequestBytes = 64U << 10;
+/// The same in a front end, which often learns a request's size only at its end.
+inline constexpr std::size_t kLargeFrontendRequestBytes = 256U << 10;
 /// Of the requests that have a turn together. One always has.
 inline constexpr std::size_t kUploadWindowBytes = 10U << 20;
 
@@ -50,12 +52,17 @@ class UploadTurns {
   static constexpr Duration kWaitMax = seconds(5);
   /// Redis and HTTP clients have no such limit. This is half the time that an HTTP body may take.
   static constexpr Duration kFrontendWaitMax = seconds(15);
+  /// After such a wait, the request's client may have given up and written a newer value.
+  static constexpr Duration kLongWait = milliseconds(500);
+
+  /// Whether a request of so many bytes must wait for memory.
+  using MemoryCheck = std::function<bool(std::size_t bytes)>;
 
   UploadTurns() = default;
   /// For a front end, whose requests hold several copies of their values while they wait for peers.
-  /// While `is_memory_scarce`, only overdue requests get a turn.
-  explicit UploadTurns(std::function<bool()> is_memory_scarce)
-      : wait_max_(kFrontendWaitMax), is_memory_scarce_(std::move(is_memory_scarce)) {}
+  /// A request that `lacks_memory` gets a turn only when it is overdue.
+  explicit UploadTurns(MemoryCheck lacks_memory)
+      : wait_max_(kFrontendWaitMax), lacks_memory_(std::move(lacks_memory)) {}
 
   /// A connection's input has ended inside this message, of which so many bytes are kept. Returns
   /// whether the connection must now be left unread, until take_granted() names it.
@@ -64,6 +71,9 @@ class UploadTurns {
   /// Replaces must_wait() and note_reply() in a front end, after each step of a connection. Its
   /// turn ends when it serves nothing, or when its next large request begins.
   bool follow(Instant now, ConnectionId connection, const UploadProgress& progress);
+  /// Whether the request that is arriving has waited kLongWait. A front end's requests carry no
+  /// deadline, so it drops such a request if the client has closed the connection.
+  bool has_waited_long(ConnectionId connection) const { return long_waits_.contains(connection); }
   void note_reply(ConnectionId connection, RequestId request);
   /// The node's loop has been idle for so long, and its disk was not behind.
   void note_spare_time(Duration time) { spare_time_ = spare_time_ + time; }
@@ -103,13 +113,14 @@ class UploadTurns {
   void grant(Instant now, ConnectionId connection);
 
   Duration wait_max_ = kWaitMax;
-  std::function<bool()> is_memory_scarce_;
+  MemoryCheck lacks_memory_;
   std::map<ConnectionId, Sender> senders_;
   /// By Sender::finish.
   std::set<std::pair<std::uint64_t, ConnectionId>> line_;
   /// The same by Sender::waits_since.
   std::set<std::pair<Instant, ConnectionId>> arrivals_;
   std::vector<Turn> turns_;
+  std::set<ConnectionId> long_waits_;
   std::uint64_t served_ = 0;
   std::uint64_t delayed_count_ = 0;
   Duration spare_time_;

@@ -61,7 +61,7 @@ TEST_F(Uploads, DoNotWaitLongForThoseThatNeverEnd) {
 TEST_F(Uploads, OfAFrontEndHoldOneTurnForEachConnectionUntilItServesNothing) {
   const ConnectionId first{1};
   const ConnectionId late{10};
-  EXPECT_FALSE(turns.follow(now, late, {.number = 1, .bytes = kLargeRequestBytes - 1}));
+  EXPECT_FALSE(turns.follow(now, late, {.number = 1, .bytes = kLargeFrontendRequestBytes - 1}));
   EXPECT_FALSE(turns.follow(now, first, {.number = 2, .bytes = kLarge, .is_serving = true}));
   EXPECT_TRUE(turns.follow(now, late, {.number = 1, .bytes = kLarge}));
   EXPECT_FALSE(turns.follow(now, first, {.number = 3, .is_serving = true}));
@@ -75,7 +75,7 @@ TEST_F(Uploads, OfAFrontEndHoldOneTurnForEachConnectionUntilItServesNothing) {
 
 TEST(FrontendUploads, WaitWhileMemoryIsScarceButNotWithoutEnd) {
   bool is_scarce = true;
-  UploadTurns turns([&is_scarce] { return is_scarce; });
+  UploadTurns turns([&is_scarce](std::size_t) { return is_scarce; });
   const Instant now;
   EXPECT_TRUE(turns.follow(now, ConnectionId{1}, {.bytes = kLarge}));
   EXPECT_TRUE(turns.follow(now, ConnectionId{2}, {.bytes = kUploadWindowBytes}));
@@ -84,6 +84,26 @@ TEST(FrontendUploads, WaitWhileMemoryIsScarceButNotWithoutEnd) {
   EXPECT_EQ(turns.take_granted(now + UploadTurns::kWaitMax), ConnectionId{1});
   is_scarce = true;
   EXPECT_EQ(turns.take_granted(now + UploadTurns::kFrontendWaitMax), ConnectionId{2});
+}
+
+TEST(FrontendUploads, AreKnownToHaveWaitedLongUntilTheyHaveArrived) {
+  std::size_t free_bytes = 0;
+  UploadTurns turns([&free_bytes](std::size_t bytes) { return bytes > free_bytes; });
+  const Instant now;
+  const ConnectionId smaller{1};
+  const ConnectionId larger{2};
+  EXPECT_TRUE(turns.follow(now, larger, {.number = 1, .bytes = 2 * kLarge}));
+  EXPECT_TRUE(turns.follow(now, smaller, {.number = 1, .bytes = kLarge}));
+  free_bytes = kLarge;
+  EXPECT_EQ(turns.take_granted(now + UploadTurns::kLongWait - milliseconds(1)), smaller);
+  EXPECT_FALSE(turns.has_waited_long(smaller));
+  free_bytes = 2 * kLarge;
+  const Instant later = now + UploadTurns::kLongWait;
+  EXPECT_EQ(turns.take_granted(later), larger);
+  EXPECT_FALSE(turns.follow(later, larger, {.number = 1, .bytes = 2 * kLarge}));
+  EXPECT_TRUE(turns.has_waited_long(larger));
+  EXPECT_FALSE(turns.follow(later, larger, {.number = 2, .bytes = kLarge}));
+  EXPECT_FALSE(turns.has_waited_long(larger));
 }
 
 }  // namespace

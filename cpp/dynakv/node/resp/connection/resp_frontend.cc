@@ -113,6 +113,9 @@ void RespFrontend::handle_bytes(ConnectionId connection, BytesView bytes) {
       client.pipeline.session().caller.proof.names = std::move(peer->names);
     }
   }
+  if (turns_.has_waited_long(connection) && transport_->is_input_over(connection)) {
+    client.pipeline.close();
+  }
   client.pipeline.feed(bytes);
   wake(connection);
 }

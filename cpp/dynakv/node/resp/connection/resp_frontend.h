@@ -92,7 +92,8 @@ class RespFrontend final : public Frontend, private TransportHandler {
   /// For clients that wait after a failed login, or until their output has drained, which the
   /// transport does not report.
   TimerQueue<ConnectionId> wake_times_;
-  UploadTurns turns_{[this] { return server_.context.service.is_memory_scarce(); }};
+  UploadTurns turns_{
+      [this](std::size_t bytes) { return server_.context.service.lacks_memory_for(bytes); }};
   std::size_t held_bytes_ = 0;
   /// Last, so that it calls into nothing that is destroyed.
   std::unique_ptr<Transport> transport_;
