@@ -30,6 +30,7 @@ void write_instance(const std::string& name, const std::string& address, const S
   }
 }
 
+/// It counts the Sentinels of all datacenters, because clients can be set to require a minimum.
 void write_master(const Server& server, const std::optional<std::string>& master,
                   RespWriter& reply) {
   const std::vector<Failover::Peer> others = other_sentinels(server);
