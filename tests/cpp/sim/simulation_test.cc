@@ -141,7 +141,7 @@ TEST(Simulation, CountsTheOperationsOnStrongBuckets) {
 }
 
 TEST(Simulation, ReportsTheBytesOfKeysAsText) {
-  Simulation simulation({.node_count = 1, .seed = 1});
+  Simulation simulation({.node_count = 3, .seed = 1});
   const Plan plan;
   Oracle oracle(simulation, plan);
   oracle.report("I36", "key \x1b\xff\n  client \r");
