@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 #include <asio/ip/tcp.hpp>
@@ -79,6 +80,8 @@ class AsioConnection {
   asio::ip::tcp::socket socket;
   /// While the socket is being connected.
   std::weak_ptr<AsioDial> dial;
+  /// Of a dial: where its target has just called from.
+  std::optional<asio::ip::address> seen_at;
   /// Kept for the log: the system forgets it when the other side resets the connection.
   asio::ip::tcp::endpoint remote;
   /// Runs while output waits for the other side.

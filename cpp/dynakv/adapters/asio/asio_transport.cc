@@ -76,8 +76,10 @@ Result<std::string> AsioTransport::listen(const std::string& address, bool any_i
   return to_address(acceptor.local_endpoint(error));
 }
 
-ConnectionId AsioTransport::dial(const std::string& address) {
+ConnectionId AsioTransport::dial(const std::string& address, ConnectionId caller) {
   const ConnectionPtr connection = parts_->add(tcp::socket(parts_->reactor.io));
+  if (const ConnectionPtr& known = parts_->find(caller))
+    connection->seen_at = known->remote.address();
   const auto parsed = parse_host_port(address);
   const bool full =
       parts_->open_count - parts_->accepted_count > parts_->options.connection_count_max;

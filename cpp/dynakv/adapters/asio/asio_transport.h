@@ -55,7 +55,9 @@ class AsioTransport final : public Transport {
 
   /// Starts a connection; handle_open or handle_closed follows, never during this call. Returns
   /// nothing when too many connections are open (handle_closed reports invalid addresses).
-  ConnectionId dial(const std::string& address);
+  /// `caller` is a connection from the same machine. If `address` has a host name, the caller's IP
+  /// address is tried after those of the name, which may be out of date.
+  ConnectionId dial(const std::string& address, ConnectionId caller = {});
   /// Sends bytes that output() may pass at each multiple of `part_bytes`, after those that were
   /// given here before. Several connections may share them.
   void append_in_parts(ConnectionId connection, std::shared_ptr<const Bytes> bytes,

@@ -1,5 +1,6 @@
 #include "dynakv/adapters/asio/asio_transport_parts.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <utility>
@@ -177,6 +178,7 @@ void AsioTransport::Parts::connect(const ConnectionPtr& connection, const HostPo
   const auto numeric = asio::ip::make_address(target.host, error);
   connection->remote.port(target.port);
   if (error) return resolver.resolve(target.host, connection->id);
+  connection->seen_at.reset();
   connect_to(connection->id, HostResolver::Addresses{numeric});
 }
 
@@ -186,6 +188,9 @@ void AsioTransport::Parts::connect_to(ConnectionId id,
   if (!addresses) return drop_dial(connection, addresses.error().message);
   std::vector<tcp::endpoint> endpoints;
   for (const auto& address : *addresses) endpoints.emplace_back(address, connection->remote.port());
+  if (connection->seen_at && std::ranges::count(*addresses, *connection->seen_at) == 0) {
+    endpoints.emplace_back(*connection->seen_at, connection->remote.port());
+  }
   const auto end = [this, connection](const asio::error_code& error, tcp::socket socket) {
     connection->socket = std::move(socket);
     error ? drop_dial(connection, error.message()) : begin(connection);

@@ -76,9 +76,9 @@ void Links::dial_contacts(Instant now) {
   }
 }
 
-ConnectionId Links::dial(const NodeId& id, const std::string& address) {
+ConnectionId Links::dial(const NodeId& id, const std::string& address, ConnectionId caller) {
   ++counters_.dials;
-  const ConnectionId connection = transport_.dial(address);
+  const ConnectionId connection = transport_.dial(address, caller);
   auto link = std::make_unique<Link>(connection, Handshake::dialled(id));
   link->address = address;
   links_.emplace(to_number(connection), std::move(link));
@@ -365,11 +365,19 @@ void Links::accept_link(Link& link) {
   Peer& peer = peers_[link.peer()];
   peer.accepted.push_back(link.connection);
   link.is_unused = link.is_client;
-  // It is there: no reason to wait for the backoff's end.
-  if (!peer.address.empty() && peer.dialled == ConnectionId{}) {
-    dials_.forget_failures(link.peer());
-    dials_.dial_at_once(link.peer(), handler_.link_now().steady);
+  if (!peer.address.empty()) call_back(link);
+}
+
+// The peer is there, so neither a backoff nor a dial to its former IP address is awaited.
+void Links::call_back(const Link& link) {
+  Peer& peer = peers_[link.peer()];
+  if (peer.dialled != ConnectionId{}) {
+    if (!peer.settled || transport_.awaited_by(peer.dialled) == nullptr) return;
+    hang_up(peer.dialled, kReplacedReason);
   }
+  dials_.forget_failures(link.peer());
+  dials_.cancel(link.peer());
+  peer.dialled = dial(link.peer(), peer.address, link.connection);
 }
 
 void Links::establish_dialled(Link& link, const Hello& hello) {

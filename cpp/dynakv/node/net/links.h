@@ -243,7 +243,8 @@ class Links final : private TransportHandler {
   }
   void send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames,
                      std::size_t part_bytes);
-  ConnectionId dial(const NodeId& id, const std::string& address);
+  ConnectionId dial(const NodeId& id, const std::string& address, ConnectionId caller = {});
+  void call_back(const Link& link);
   void dial_contacts(Instant now);
   void send_hello(Link& link);
   /// Tells the handler, unless the link's handshake had succeeded.

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <vector>
+#include <asio/ip/tcp.hpp>
 
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/protocol/messages/admin/status_messages.h"
@@ -126,6 +127,29 @@ class LinksTest : public ::testing::Test, private ReactorHandler {
   AsioReactor reactor_{{}, *this};
   std::vector<Side*> sides_;
 };
+
+TEST_F(LinksTest, APeerThatCallsFromANewAddressIsReachedWhileItsNameHasTheOldOne) {
+  const auto a = side(kA);
+  const auto b = side(kB);
+  const std::string port = b->address.substr(b->address.rfind(':') + 1);
+  // Only a lookup turns this name into 127.0.0.2.
+  a->links.set_targets({{kB, "127.2:" + port}});
+  ASSERT_TRUE(turns_until([&] { return !a->dial_failure.empty(); }));
+
+  // A full backlog drops further attempts, as a machine without power does.
+  asio::io_context io;
+  const asio::ip::tcp::endpoint former{asio::ip::make_address("127.0.0.2"),
+                                       static_cast<std::uint16_t>(std::stoi(port))};
+  asio::ip::tcp::acceptor silent(io, former);
+  silent.listen(0);
+  asio::ip::tcp::socket filler(io);
+  filler.connect(former);
+  passes(kRedialPauseMax * 2);
+  a->links.run_timers(now_.steady);
+
+  b->links.set_targets({{kA, a->address}});
+  EXPECT_TRUE(turns_until([&] { return a->links.is_up(kB); }));
+}
 
 TEST_F(LinksTest, ATargetIsDialledAndMessagesPassOnceBothHaveSaidHello) {
   const auto a = side(kA);
