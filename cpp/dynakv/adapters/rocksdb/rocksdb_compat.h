@@ -36,6 +36,19 @@ class RocksDbOutPtr {
 #endif
 };
 
+/// Older versions assert in Resume() that a failed write to the manifest has disabled file
+/// deletions, which one by SetOptions() does not do.
+inline rocksdb::Status resume_writes(rocksdb::DB& db) {
+#if ROCKSDB_MAJOR < 9
+  db.DisableFileDeletions().PermitUncheckedError();
+  rocksdb::Status status = db.Resume();
+  db.EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+  return status;
+#else
+  return db.Resume();
+#endif
+}
+
 /// ReadOptions::table_filter is a function, and since 11.9 a pointer to one. The filter must
 /// outlive the iterator.
 template <typename Options, typename Filter>

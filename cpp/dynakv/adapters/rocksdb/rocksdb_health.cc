@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "dynakv/adapters/rocksdb/rocksdb_compat.h"
 #include "dynakv/adapters/rocksdb/rocksdb_status.h"
 
 namespace dynakv {
@@ -63,7 +64,7 @@ void RocksDbHealth::try_to_resume(rocksdb::DB& db, Instant now) {
   // Waits for the running jobs. If one failed within Resume(), that would leave its flush queued
   // without a thread, and the next Resume() would wait for it forever.
   if (db.PauseBackgroundWork().ok()) db.ContinueBackgroundWork().PermitUncheckedError();
-  const rocksdb::Status status = db.Resume();
+  const rocksdb::Status status = resume_writes(db);
   resume_failed_at_ = status.ok() ? std::nullopt : std::optional(now);
   if (status.ok()) {
     writes_stopped_ = false;

@@ -4,6 +4,7 @@
 #include <rocksdb/db.h>
 
 #include <future>
+#include <mutex>
 #include <semaphore>
 #include <thread>
 
@@ -75,6 +76,26 @@ TEST_F(RocksDbFaults, BelowTheReserveTheDiskCountsAsFull) {
     platform_.free_bytes = 1 << 23;
     EXPECT_EQ(condition_after_a_while(), StoreCondition::healthy);
   }
+}
+
+TEST_F(RocksDbFaults, WritesResumeThoughCompactionsWereSuspendedWithoutSpaceInTheManifest) {
+  faults_.before_compaction_writes = [this, once = std::make_shared<std::once_flag>()] {
+    std::call_once(*once, [this] { faults_.tables_are_full = true; });
+  };
+  open();
+  int written = 0;
+  for (put(written); store_->write_step(); put(++written)) ASSERT_LT(written, 200'000);
+  faults_.manifest_is_full = true;
+  EXPECT_EQ(condition_after_a_while(), StoreCondition::disk_full);
+  faults_.tables_are_full = faults_.manifest_is_full = false;
+  ASSERT_TRUE(wait_until([&] {
+    (void)condition_after_a_while();
+    return store_->write_step().has_value();
+  }));
+  ASSERT_TRUE(store_->sync());
+  store_.reset();
+  open();
+  for (int i = 0; i <= written; ++i) ASSERT_TRUE(has(i)) << i;
 }
 
 TEST_F(RocksDbFaults, AFlushWithoutSpaceStopsWritesUntilThereIsSome) {

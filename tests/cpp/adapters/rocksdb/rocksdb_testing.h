@@ -78,6 +78,7 @@ struct DiskFaults {
   std::atomic<bool> sync_fails{false};       // of the log
   std::atomic<bool> log_is_full{false};      // appends to the log
   std::atomic<bool> tables_are_full{false};  // appends to table files
+  std::atomic<bool> manifest_is_full{false};
   std::atomic<int> sync_count{0};
   std::function<void()> before_compaction_writes;
 };
@@ -90,13 +91,15 @@ class FaultyFile final : public rocksdb::WritableFileWrapper {
         file_(std::move(file)),
         is_log_(name.ends_with(".log")),
         is_table_(name.ends_with(".sst")),
+        is_manifest_(name.find("MANIFEST-") != name.npos),
         faults_(faults) {}
 
   rocksdb::Status Append(const rocksdb::Slice& data) override {
     if (is_table_ && faults_.before_compaction_writes &&
         read_file("/proc/thread-self/comm") == "rocksdb:low\n")
       faults_.before_compaction_writes();
-    const bool full = (is_log_ && faults_.log_is_full) || (is_table_ && faults_.tables_are_full);
+    const bool full = (is_log_ && faults_.log_is_full) || (is_table_ && faults_.tables_are_full) ||
+                      (is_manifest_ && faults_.manifest_is_full);
     if (!full) return file_->Append(data);
     // Half of it arrives, as on a real disk.
     file_->Append(rocksdb::Slice(data.data(), data.size() / 2)).PermitUncheckedError();
@@ -116,6 +119,7 @@ class FaultyFile final : public rocksdb::WritableFileWrapper {
   std::unique_ptr<rocksdb::WritableFile> file_;
   const bool is_log_;
   const bool is_table_;
+  bool is_manifest_;
   DiskFaults& faults_;
 };
 
