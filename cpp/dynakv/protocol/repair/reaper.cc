@@ -27,7 +27,7 @@ constexpr std::int64_t kWorthIt = 16;
 /// How often it waits for others' rounds before it begins one all the same: some lead one after the
 /// other, in vain.
 constexpr int kWaitsMax = 10;
-/// After so many refusals in a row, the cause is no other leader, and the pass begins again.
+/// After so many refusals in a row, the cause is no other leader, and their keys are given up.
 constexpr int kCollisionsMax = 4;
 /// For this many of the longest pauses, an expired value is left to a round, which saves a write.
 constexpr std::int64_t kPausesForRound = 4;
@@ -406,8 +406,8 @@ void Reaper::give_way(Now now, Outbox& out) {
   if (collisions_in_a_row_ >= kCollisionsMax) {
     postponed_.clear();
     found_.clear();
-    // A walk that has begun goes on, or the scan of a large slot might never end.
-    if (!walk_) next_slot_ = 0;
+    // The pass cannot end, so it goes round all slots, in which expired values are still dropped.
+    looks_at_its_own_ = false;
     pass_is_over_ = false;
   }
   // Each member waits for another time, so that they do not meet again.

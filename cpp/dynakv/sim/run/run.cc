@@ -55,6 +55,9 @@ Plan as_perturbed(Plan plan) {
   if (network.distance > Duration{}) {
     const Duration way = network.distance + network.delay_min;
     patience = std::max(patience, way * 4 + milliseconds(100));
+    // Else a round that a difference blocks is always open, and its fence refuses each repair.
+    ReapOptions& reaping = plan.simulation.protocol.reaping;
+    reaping.pause_max = std::max(reaping.pause_max, way * 8);
   }
   return plan;
 }
