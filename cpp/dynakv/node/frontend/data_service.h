@@ -147,7 +147,7 @@ class DataService {
   bool creates_strong_databases() const { return creates_strong_databases_; }
   /// Whether a new operation would spend its timeout in a queue, behind large values.
   bool is_congested() const { return session_.is_congested(node_); }
-  /// Whether so many more bytes would leave little of `in_flight_bytes_max`, since each value in
+  /// Whether this many more bytes would leave little of `in_flight_bytes_max`, since each value in
   /// flight has several copies. A few small values never hold up a large one.
   bool lacks_memory_for(std::size_t bytes) const {
     return held_bytes_ >= ample_bytes_ / 4 && held_bytes_ + bytes > ample_bytes_;

@@ -55,7 +55,7 @@ class UploadTurns {
   /// After such a wait, the request's client may have given up and written a newer value.
   static constexpr Duration kLongWait = milliseconds(500);
 
-  /// Whether a request of so many bytes must wait for memory.
+  /// Whether a request of this size must wait for memory.
   using MemoryCheck = std::function<bool(std::size_t bytes)>;
 
   UploadTurns() = default;

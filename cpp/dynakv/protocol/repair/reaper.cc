@@ -27,7 +27,7 @@ constexpr std::int64_t kWorthIt = 16;
 /// How often it waits for others' rounds before it begins one all the same: some lead one after the
 /// other, in vain.
 constexpr int kWaitsMax = 10;
-/// After so many refusals in a row, the cause is no other leader, and their keys are given up.
+/// This many consecutive refusals are not caused by another leader, so their keys are skipped.
 constexpr int kCollisionsMax = 4;
 /// For this many of the longest pauses, an expired value is left to a round, which saves a write.
 constexpr std::int64_t kPausesForRound = 4;
