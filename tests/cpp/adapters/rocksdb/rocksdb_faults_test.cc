@@ -184,8 +184,10 @@ TEST_F(RocksDbFaults, ACompactionThatFailsDuringARecoveryDoesNotHangTheNext) {
     EXPECT_TRUE(wait_until([&] { return phase >= kRecovering && is_main_thread_blocked(); }));
   };
   open();
+  // Tables of one key each do not overlap, so RocksDB may move them without a compaction.
   const auto write = [&] {
     put(0);
+    put(1);
     return store_->write_step();
   };
   for (int table = 0; table < 12; ++table) EXPECT_TRUE(write() && store_->flush());
