@@ -426,7 +426,13 @@ void Run::final_reads() {
   }
   let_clients_learn();
   std::uint64_t dropped_before_repair = total_of("expired_values_dropped");
+  const std::uint64_t shortened_before = total_of("contexts_shortened");
   read_all_keys();
+  // A read that overlaps the round which shortens its key's context can repair one owner with the
+  // long context. The values are equal, and the next read makes the contexts equal too.
+  if (total_of("contexts_shortened") != shortened_before && oracle_.uneven_key_count() != 0) {
+    read_all_keys();
+  }
   // An impatient client does not compare the late answer of an owner with a slow disk.
   const bool is_impatient = plan_.simulation.client.silent_after < ClientOptions().silent_after;
   if (is_impatient && oracle_.uneven_key_count() != 0) read_all_keys(QuorumSize::all());
