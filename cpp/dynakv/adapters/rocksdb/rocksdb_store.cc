@@ -81,7 +81,7 @@ struct RocksDbStore::Parts {
   RocksDbPrivateEnv private_env{log_env, platform};
   RocksDbSpace disk_space{platform, options};
   RocksDbBallast ballast{platform, disk_space, options.directory};
-  RocksDbLogSpace log_space{platform, ballast, options};
+  RocksDbLogSpace log_space{platform, disk_space, ballast, options};
   RocksDbSpaceEnv space_env{private_env, platform, disk_space, ballast};
   std::shared_ptr<RocksDbHealth> health = std::make_shared<RocksDbHealth>(disk_space);
   std::optional<RocksDbVitalFiles> vital_files;

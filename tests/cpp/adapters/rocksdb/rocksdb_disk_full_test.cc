@@ -92,6 +92,18 @@ TEST_F(RocksDbDiskFull, BelowTheReserveDeletesAndReadsGoOnAndItRecovers) {
   }
 }
 
+TEST_F(RocksDbDiskFull, ANewLogLeavesTheSpaceForTheFlushThatBeganIt) {
+  for (int i = 0; i < 50; ++i) ASSERT_TRUE(put(i));
+  // The store gives its own ballast up, and the other program takes that space too.
+  fill(0);
+  const std::string own_ballast = mount_point_.path() + "/data/DYNAKV-BALLAST";
+  ASSERT_TRUE(wait_until([&] { return read_file(own_ballast).empty(); }));
+  fill(300 << 10);  // more than the margin, and less than the margin and the table
+  const Status flushed = store_->flush();
+  EXPECT_TRUE(flushed) << flushed.error().message;
+  expect_all_kept();
+}
+
 TEST_F(RocksDbDiskFull, ADiskWithoutAByteLosesNothing) {
   for (int cycle = 0; cycle < 5; ++cycle) {
     fill(cycle * 300'000);  // what fails first, log or table, depends on how much is left

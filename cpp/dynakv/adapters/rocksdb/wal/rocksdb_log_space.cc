@@ -3,13 +3,18 @@
 namespace dynakv {
 namespace {
 
-/// The spare grows in steps of this part of the margin, and the WAL by a whole one.
-constexpr std::uint64_t kSpareStepsPerMargin = 8;
+/// The spare grows in steps of this part of the margin. The WAL grows by a whole margin, unless
+/// that would take the space of the next flush.
+constexpr std::uint64_t kSmallStepsPerMargin = 8;
 
 /// With the headers that the WAL adds: 7 bytes for each record and for each block of 32 KiB.
 std::uint64_t with_headers(std::uint64_t bytes) { return bytes + bytes / 1024 + 32; }
 
 }  // namespace
+
+std::uint64_t RocksDbLogSpace::small_step_bytes() const {
+  return options_.margin_bytes / kSmallStepsPerMargin;
+}
 
 void RocksDbLogSpace::take_over(const std::string& path) {
   log_ = {platform_.allocation_of(path)};
@@ -22,7 +27,7 @@ bool RocksDbLogSpace::allocate(std::uint64_t batch_bytes) {
   if (!spare_.allocation && spare_.allocated_bytes < bytes) {
     spare_ = {platform_.unnamed_allocation(options_.directory)};
   }
-  if (!extend(spare_, bytes, options_.margin_bytes / kSpareStepsPerMargin) ||
+  if (!extend(spare_, bytes, small_step_bytes()) ||
       !extend(log_, bytes, options_.margin_bytes)) {
     return false;
   }
@@ -37,7 +42,9 @@ bool RocksDbLogSpace::extend(File& file, std::uint64_t bytes, std::uint64_t ahea
     if (is_allocated) file.allocated_bytes = wanted;
     return is_allocated;
   };
-  if (file.allocated_bytes >= bytes || try_to_allocate(bytes + ahead_bytes)) return true;
+  if (file.allocated_bytes >= bytes) return true;
+  const bool is_short = space_.free_bytes() < space_.budget().floor_bytes() + bytes + ahead_bytes;
+  if (try_to_allocate(bytes + (is_short ? small_step_bytes() : ahead_bytes))) return true;
   ballast_.give_up();
   return try_to_allocate(bytes + 1);
 }

@@ -15,14 +15,16 @@
 #include <string>
 
 #include "dynakv/adapters/rocksdb/space/rocksdb_ballast.h"
+#include "dynakv/adapters/rocksdb/space/rocksdb_space.h"
 
 namespace dynakv {
 
 class RocksDbLogSpace {
  public:
   /// REQUIRES: the arguments outlive it.
-  RocksDbLogSpace(RocksDbPlatform& platform, RocksDbBallast& ballast, const RocksDbOptions& options)
-      : platform_(platform), ballast_(ballast), options_(options) {}
+  RocksDbLogSpace(RocksDbPlatform& platform, const RocksDbSpace& space, RocksDbBallast& ballast,
+                  const RocksDbOptions& options)
+      : platform_(platform), space_(space), ballast_(ballast), options_(options) {}
 
   /// Creates the WAL file that RocksDB writes to from now on, by calling `create`.
   template <typename Create>
@@ -46,11 +48,13 @@ class RocksDbLogSpace {
     std::uint64_t allocated_bytes = 0;
   };
 
+  std::uint64_t small_step_bytes() const;
   void take_over(const std::string& path);
   /// Ensures that `bytes` are allocated. False: the disk has no space for them.
   bool extend(File& file, std::uint64_t bytes, std::uint64_t ahead_bytes);
 
   RocksDbPlatform& platform_;
+  const RocksDbSpace& space_;
   RocksDbBallast& ballast_;
   const RocksDbOptions& options_;
   std::mutex mutex_;
