@@ -63,6 +63,8 @@ def tombstone_report(
         holding = outcome["holding"]
         if outcome["recovering"]:
             reasons.append((member.name, "it is recovering lost data"))
+        if outcome["counters"].get("node.disk_full"):
+            reasons.append((member.name, "its disk is full, which can pause reaping"))
         if holding["copy"] == "tombstone":
             holders.append(member.name)
             digests.add(holding["digest"])

@@ -415,6 +415,8 @@ def test_erasing_a_large_key_does_not_stop_a_node_that_has_only_its_ballast(mach
         machines.run("n1", "reclaim")
         occupy(machines.directory / "n1", leaving=0)
         machines.wait(lambda: full_nodes(kv))
+        reasons = kv.admin.explain_tombstone("k", timeout=30).reasons
+        assert reasons == (("n1", "its disk is full, which can pause reaping"),)
         assert redis.value("DEL", "large") == 1
         # Each of these would erase a few hundred elements.
         for _ in range(1000):

@@ -115,6 +115,11 @@ void Reaper::handle_message(Now now, const NodeId& from, Message&& message, Outb
   dispatch(*this, now, {from, message}, out);
 }
 
+bool Reaper::is_in_order() const {
+  return identity_.all_copies_count() && !identity_.is_recovering() && !leftovers_.may_exist &&
+         view_.layout().move.stage == MoveStage::settled && !is_at_floor(store_);
+}
+
 bool Reaper::can_lead() const { return is_in_order() && reaches_all_members(); }
 
 bool Reaper::reaches_all_members() const {

@@ -126,11 +126,8 @@ class Reaper final : public Machine {
   void set_timer(Now now, Outbox& out);
 
   /// This node knows all that it holds, and holds nothing that it does not own. It awaits no
-  /// recovery page either, which the fence would not stop.
-  bool is_in_order() const {
-    return identity_.all_copies_count() && !identity_.is_recovering() && !leftovers_.may_exist &&
-           view_.layout().move.stage == MoveStage::settled;
-  }
+  /// recovery page either, which the fence would not stop, and its disk has space for erasing.
+  bool is_in_order() const;
   /// The first owner of a slot leads its rounds.
   bool leads(Slot slot) const { return view_.ring().owns(identity_.id(), slot, 1); }
   Duration pause_among_members() const;

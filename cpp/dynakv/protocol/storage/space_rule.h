@@ -20,6 +20,10 @@ inline constexpr std::size_t kSmallWriteBytes = 4096;
 
 inline bool is_full(const Store& store) { return store.condition() == StoreCondition::disk_full; }
 
+/// Only the space for the next flush is left. Erasing a record takes space until a compaction, so
+/// garbage and tombstones must then stay.
+inline bool is_at_floor(const Store& store) { return store.spare_space().last_resort_bytes == 0; }
+
 inline bool fits_on_disk(const Store& store, std::size_t bytes) {
   return bytes <= kSmallWriteBytes || bytes <= store.spare_space().bytes;
 }

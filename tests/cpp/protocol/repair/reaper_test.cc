@@ -131,6 +131,22 @@ TEST_F(ReaperTest, I2AMemberThatIsAwayHoldsTheTombstone) {
   for (int i = 0; i < 5; ++i) EXPECT_EQ(cluster_.counter(i, "tombstones"), 0u);
 }
 
+TEST_F(ReaperTest, I22ErasingTombstonesLeavesTheSpaceForTheNextFlush) {
+  for (const std::size_t place : {0, 1}) {  // the leader of the round, and another owner
+    const Bytes key = "k" + std::to_string(place);
+    const int owner = nodes_of(key)[place];
+    MemoryStore& store = *cluster_.node(owner).store;
+    cluster_.put(0, key, "v");
+    store.set_condition(StoreCondition::disk_full, {.bytes = 0, .last_resort_bytes = 0});
+    testing::remove(cluster_, 0, key);
+    EXPECT_FALSE(testing::is_reaped(cluster_, key));
+    EXPECT_TRUE(testing::has_record(cluster_, owner, key));
+    store.set_condition(StoreCondition::disk_full, {.bytes = 0, .last_resort_bytes = 1});
+    EXPECT_TRUE(testing::is_reaped(cluster_, key));
+    store.set_condition(StoreCondition::healthy);
+  }
+}
+
 TEST_F(ReaperTest, I2AMemberThatHungForAWhileHoldsTheTombstoneNoLonger) {
   cluster_.put(0, "k", "v");
   testing::remove(cluster_, 0, "k");

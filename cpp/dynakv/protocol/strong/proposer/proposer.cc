@@ -13,6 +13,7 @@
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/strong/acceptor/vote_space.h"
 #include "dynakv/protocol/strong/canary.h"
+#include "dynakv/protocol/storage/space_rule.h"
 
 namespace dynakv::strong {
 namespace {
@@ -267,9 +268,7 @@ std::size_t Proposer::execute(Now now, Active& partition, HeadRecord current, Ba
   const Draft::Source source{
       shared_.partitions, snapshots_,      lock_timers_, shared_.options.records,
       partition.name,     held.last_stamp, has_keys,     fiber.get()};
-  // Erasing garbage takes space until the next flush, so it must leave the space for that flush.
-  const bool collects_garbage =
-      !space.is_full || shared_.partitions.store().spare_space().last_resort_bytes > 0;
+  const bool collects_garbage = !space.is_full || !is_at_floor(shared_.partitions.store());
   const Execution::Dependencies uses{partition.operations, runner_, shared_.options, space,
                                      collects_garbage};
   partition.execution =
