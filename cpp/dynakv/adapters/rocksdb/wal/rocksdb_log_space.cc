@@ -27,8 +27,7 @@ bool RocksDbLogSpace::allocate(std::uint64_t batch_bytes) {
   if (!spare_.allocation && spare_.allocated_bytes < bytes) {
     spare_ = {platform_.unnamed_allocation(options_.directory)};
   }
-  if (!extend(spare_, bytes, small_step_bytes()) ||
-      !extend(log_, bytes, options_.margin_bytes)) {
+  if (!extend(spare_, bytes, small_step_bytes()) || !extend(log_, bytes, options_.margin_bytes)) {
     return false;
   }
   log_.allocated_bytes -= bytes;

@@ -11,9 +11,9 @@
 #include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/routing/peer_clocks.h"
 #include "dynakv/protocol/routing/request_error.h"
+#include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/strong/acceptor/vote_space.h"
 #include "dynakv/protocol/strong/canary.h"
-#include "dynakv/protocol/storage/space_rule.h"
 
 namespace dynakv::strong {
 namespace {
