@@ -28,7 +28,9 @@ def add_pages(site: Path) -> None:
 
 def _blocks(cell: dict[str, Any], page: Path) -> Iterator[str]:
     source = "".join(cell["source"])
-    yield source if cell["cell_type"] == "markdown" else _fenced("python", source)
+    is_text = cell["cell_type"] == "markdown"
+    # On the site, the notebooks are inside the manual's folder.
+    yield source.replace("](../docs/", "](../") if is_text else _fenced("python", source)
     for number, output in enumerate(cell.get("outputs", ())):
         data = output.get("data", {})
         text = "".join(output.get("text") or data.get("text/plain", ""))
