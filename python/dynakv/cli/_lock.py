@@ -79,7 +79,8 @@ def lock(
 
     The command gets the fencing token in DYNAKV_LOCK_TOKEN, and its exit code is passed on. If the
     lock cannot be extended, the command is terminated before the lock expires. The exit code is 4
-    if the lock was lost, or was not free within --wait.
+    if the lock was lost, or was not free within --wait. It is 127 if the command does not exist,
+    and 126 if it cannot be run.
     """
     with connect(at, timeout) as client:
         if bucket is None:
