@@ -152,6 +152,7 @@ def test_tombstones_do_not_end_a_key(new_database, run_cli):
         "written": 0,
         "there_already": 1,
         "left_alone": 0,
+        "buckets": {},
     }
 
 

@@ -191,6 +191,12 @@ def test_the_backup_guide(site, s3):
             with site.connect() as kv:  # each restore must have something to bring back
                 kv.bucket("carts").delete("user:42", w="all")
             site.run(line)
+            if "--into" in line:
+                with site.connect() as kv:
+                    assert not kv.bucket("carts").get("user:42").exists
+                    copies = kv.bucket(line.partition("--into ")[2].split()[0]).scan(r="all")
+                    assert {each.key: each.values for each in copies} == {b"user:42": [b"42"]}
+                continue
             site.assert_whole(*FIRST)
             restores.append(line)
     assert restores

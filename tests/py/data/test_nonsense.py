@@ -112,7 +112,9 @@ def test_a_command_line_ends_with_an_exit_code_of_its_own(
         if "--timeout" in options:
             line += ["--timeout", "0.2"]
         result = runner.invoke(app, line, env={"DYNAKV_AT": cluster.addresses[0]})
-        if result.exit_code not in range(5) or not isinstance(
+        # As a shell does, `lock` has two more for a command that it cannot run.
+        codes = [*range(5), *((126, 127) if "cannot run" in result.output else ())]
+        if result.exit_code not in codes or not isinstance(
             result.exception, SystemExit | type(None)
         ):
             print(f"replay: DYNAKV_NONSENSE={SEED}:{number + 1}")

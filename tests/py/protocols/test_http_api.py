@@ -240,7 +240,8 @@ def test_a_missed_quorum_says_whether_the_write_is_in_doubt():
 
 @pytest.mark.extended
 def test_bodies_in_flight_are_bounded():
-    head = "PUT /v1/buckets/b/keys/k{}?timeout=25 HTTP/1.0\r\nContent-Length: 1000000\r\n\r\n"
+    # Larger bodies wait in their sockets for a turn.
+    head = "PUT /v1/buckets/b/keys/k{}?timeout=25 HTTP/1.0\r\nContent-Length: 250000\r\n\r\n"
     options = {"storage": "memory", "http_api": True, "in_flight_bytes_max": 40 << 20}
     with dynakv.LocalCluster(3, **options) as cluster, ExitStack() as stack:
         address = cluster.http_addresses[0]
@@ -249,9 +250,9 @@ def test_bodies_in_flight_are_bounded():
         cluster.pause(1)
         cluster.pause(2)
         connections = []
-        for number in range(14):
+        for number in range(48):
             connection = stack.enter_context(socket.create_connection(host_and_port(address), 30))
-            connection.sendall(head.format(number).encode() + b"v" * 1_000_000)
+            connection.sendall(head.format(number).encode() + b"v" * 250_000)
             connections.append(connection)
             probe.get("/health/live")
         answered = select.select(connections, [], [], 30)[0]

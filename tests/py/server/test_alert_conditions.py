@@ -31,7 +31,7 @@ pytestmark = pytest.mark.extended
 (GROUP,) = yaml.safe_load((ROOT / "deploy/alerts.yml").read_text())["groups"]
 RULES = {rule["alert"].removeprefix("Dynakv"): rule for rule in GROUP["rules"]}
 CALM_MINUTES, FAULT_MINUTES = 120, 27 * 60
-GROWING = ("_total", "_bucket", "_with_siblings")
+GROWING = ("_total", "_bucket", "_with_siblings", "_reap_pass_seconds")
 NAMES = ("n1", "n2", "n3")
 DATABASE = {"db0": {"conflict": "strong", "single_partition": True}}
 
@@ -202,15 +202,44 @@ def test_a_disk_that_hangs(machines, fires):
             kv.put("k", b"v", timeout=1)
 
 
-def test_a_disk_that_fills_up(machines, fires):
+def form_with_small_disk(machines, names):
+    """Return the disk of n1."""
     (machines.directory / "n1").mkdir()
     mount = 'mount -t tmpfs -o size=400m none n1 && exec "$0" "$@"'
     machines.launcher = ["unshare", "--mount", "--map-root-user", "sh", "-c", mount]
-    address = form(machines, ["n1"])
-    disk = Path(f"/proc/{machines.processes['n1'].pid}/cwd/n1")
+    form(machines, names)
+    return Path(f"/proc/{machines.processes['n1'].pid}/cwd/n1")
+
+
+def fill(disk, free):
+    with (disk / f"filler of {free}").open("w") as filler:
+        os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - free)
+
+
+def test_a_disk_that_fills_up(machines, fires):
+    disk = form_with_small_disk(machines, ["n1"])
     for alert, free in (("DiskLow", 35 << 20), ("DiskFull", 8 << 20)):
-        with fires(address, alert), (disk / alert).open("w") as filler:
-            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - free)
+        with fires(machines.http("n1"), alert):
+            fill(disk, free)
+
+
+def test_a_member_without_space_to_erase_tombstones(machines, fires):
+    disk = form_with_small_disk(machines, NAMES)
+    other, keys = machines.http("n2"), [str(key) for key in range(100)]
+
+    def pass_seconds():
+        samples = scrape(other, None).items()
+        return sum(value for (name, _), value in samples if name == "dynakv_reap_pass_seconds")
+
+    with machines.connect("n2") as kv:
+        kv.put_many(dict.fromkeys(keys, b"v"), w="all")
+        fill(disk, 3 << 19)
+        machines.wait(lambda: shutil.disk_usage(disk).free > 3 << 20, "the ballast's space")
+        fill(disk, 1 << 20)
+        with fires(other, "ReapingFallsBehind"):
+            for key in keys:
+                kv.delete(key)
+            machines.wait(lambda: pass_seconds() > 5)
 
 
 @pytest.mark.filterwarnings("ignore::dynakv.SiblingsWarning")

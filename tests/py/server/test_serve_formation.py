@@ -138,9 +138,11 @@ def test_a_layout_without_the_configured_zones_is_reported_and_repaired(machines
     machines.start(*names)
     machines.wait_until_whole("a")
     assert "dynakv cluster change --zone a/1=dc1/r1/a --capacity a/1=2" in machines.log("a")
-    (warning,) = [line for line in machines.run("a", "status").splitlines() if "warning" in line]
+    status = machines.run("a", "status")
+    (warning,) = [line for line in status.replace("\n    ", " ").splitlines() if "warning" in line]
     assert "several replicas on one machine" in warning
     command = warning.partition("apply it with: ")[2]
+    assert command in status  # in one line, so that it can be copied
     assert command in machines.run("a", "doctor", "--listen", "127.0.0.1:0")
     with machines.connect("a") as kv:
         kv.put_many(dict.fromkeys(KEYS, VALUE))
