@@ -115,6 +115,7 @@ class Run {
   void let_moves_end();
   void let_rounds_end();
   void let_clients_learn();
+  void repair_by_reading();
   void final_reads();
   void read_all_keys(QuorumSize quorum = QuorumSize::bucket_default());
   /// No node has a request in flight, or waits for a late owner of one.
@@ -415,6 +416,30 @@ void Run::let_clients_learn() {
   }
 }
 
+// One read of each key repairs it, except for the causes that are named here.
+void Run::repair_by_reading() {
+  const std::uint64_t shortened_before = total_of("contexts_shortened");
+  std::uint64_t repairs = total_of("read_repairs");
+  read_all_keys();
+  // A window of a few bytes admits only some of a read's repairs to other datacenters.
+  const bool has_small_window =
+      plan_.datacenter_count > 1 &&
+      plan_.simulation.protocol.hints.window_bytes < HintOptions().window_bytes;
+  for (int owner = 1; has_small_window && owner < simulation_.node_count(); ++owner) {
+    const std::uint64_t repairs_now = total_of("read_repairs");
+    if (std::exchange(repairs, repairs_now) == repairs_now) break;
+    if (oracle_.uneven_key_count() != 0) read_all_keys();
+  }
+  // A read that overlaps the round which shortens its key's context can repair one owner with the
+  // long context. The values are equal, and the next read makes the contexts equal too.
+  if (total_of("contexts_shortened") != shortened_before && oracle_.uneven_key_count() != 0) {
+    read_all_keys();
+  }
+  // An impatient client does not compare the late answer of an owner with a slow disk.
+  const bool is_impatient = plan_.simulation.client.silent_after < ClientOptions().silent_after;
+  if (is_impatient && oracle_.uneven_key_count() != 0) read_all_keys(QuorumSize::all());
+}
+
 // At the end, clients are shown what the disks together hold. The first reading repairs the copies
 // that still differ, and the second finds nothing left to repair (I7, I19).
 void Run::final_reads() {
@@ -426,16 +451,7 @@ void Run::final_reads() {
   }
   let_clients_learn();
   std::uint64_t dropped_before_repair = total_of("expired_values_dropped");
-  const std::uint64_t shortened_before = total_of("contexts_shortened");
-  read_all_keys();
-  // A read that overlaps the round which shortens its key's context can repair one owner with the
-  // long context. The values are equal, and the next read makes the contexts equal too.
-  if (total_of("contexts_shortened") != shortened_before && oracle_.uneven_key_count() != 0) {
-    read_all_keys();
-  }
-  // An impatient client does not compare the late answer of an owner with a slow disk.
-  const bool is_impatient = plan_.simulation.client.silent_after < ClientOptions().silent_after;
-  if (is_impatient && oracle_.uneven_key_count() != 0) read_all_keys(QuorumSize::all());
+  repair_by_reading();
   let_moves_end();
   let_rounds_end();
   oracle_.check_convergence();
