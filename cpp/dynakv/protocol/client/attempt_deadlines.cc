@@ -57,11 +57,17 @@ void AttemptDeadlines::prepare(Now now, PendingOperation& pending, std::size_t q
   }
   const std::size_t bytes = queued_bytes + write.value.size();
   pending.queued_kib = bytes > kUnmeasuredBytesMax ? static_cast<std::uint32_t>(bytes >> 10) : 0;
-  // Such an attempt gets a distant deadline, so the node must first show that it is alive.
+  // Such an attempt gets a distant deadline, so the node must first show that it is alive. Any
+  // answer since the write's first probe counts, because each may send the write to another node.
   const bool is_unmeasured = pending.queued_kib != 0 && !node->time_per_kib;
+  const bool is_alive = pending.answered_by == pending.target ||
+                        (node->read_at && *node->read_at >= pending.first_probe_at);
   pending.asks_clock = !node->read_at || now.steady - *node->read_at > small_time * kClockAgeMax ||
-                       (is_unmeasured && pending.answered_by != pending.target);
-  if (pending.asks_clock) return;
+                       (is_unmeasured && !is_alive);
+  if (pending.asks_clock) {
+    pending.first_probe_at = std::min(pending.first_probe_at, now.steady);
+    return;
+  }
   refresh_clock(now.steady, pending.target, *node, out);
   const Duration transfer = node->time_per_kib.value_or(kUnmeasuredTimePerKib) * pending.queued_kib;
   Duration time = small_time + transfer * kAttemptMargin;

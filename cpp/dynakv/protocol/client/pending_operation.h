@@ -53,6 +53,7 @@ struct PendingOperation {
   bool skips_sick_owners = false;
   /// The attempt is only a probe, whose answer brings the node's clock. The write follows it.
   bool asks_clock = false;
+  Instant first_probe_at = Instant::far_future();
   /// Its value and those queued before it; zero if they are small.
   std::uint32_t queued_kib = 0;
   /// The last node that answered with its clock, and how long the expired attempt took there.

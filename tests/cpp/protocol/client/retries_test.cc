@@ -114,9 +114,8 @@ TEST(Client, I44ADeleteReturnsToTheFirstOwnerThatItsReadHasLeft) {
   EXPECT_EQ(coordinators, std::vector{first});
 }
 
-TEST(Client, I42AWriteLeavesACoordinatorThatHasLostItsPeers) {
-  CoreCluster cluster(3);
-  // Writes move only away from nodes that state their wire version.
+/// Writes move only away from nodes that state their wire version.
+void state_wire_versions(CoreCluster& cluster) {
   for (int i = 0; i < 3; ++i) {
     Hello hello = cluster.core(i).hello_for(cluster.client(0).id());
     hello.padding = encode_padding({.wire_version = kHealthSince});
@@ -124,6 +123,11 @@ TEST(Client, I42AWriteLeavesACoordinatorThatHasLostItsPeers) {
     cluster.client(0).handle_peer_up(cluster.now, hello, out);
     cluster.take_effects(cluster.client(0).id(), out);
   }
+}
+
+TEST(Client, I42AWriteLeavesACoordinatorThatHasLostItsPeers) {
+  CoreCluster cluster(3);
+  state_wire_versions(cluster);
   cluster.put(0, "k", "old");
   const NodeId first =
       Ring::build(cluster.layout).preference_list(slot_of(token_of_key("k")), 3)[0];
@@ -139,6 +143,41 @@ TEST(Client, I42AWriteLeavesACoordinatorThatHasLostItsPeers) {
     cluster.end_step(lonely, out);
   }
   EXPECT_EQ(CoreCluster::error_of(cluster.finish(put)), std::nullopt);
+}
+
+// A large write waits until a node has shown that it is alive. The answers of one node make another
+// look idler, to which the writes then turn.
+TEST(Client, ABurstOfLargeWritesAsksEachNodeOnceWhetherItIsAlive) {
+  for (const int count : {1, 5, 16, 30, 60}) {
+    CoreCluster cluster(3);
+    state_wire_versions(cluster);
+    (void)cluster.begin_gets(0, std::vector<Bytes>(64, "k"));  // a busy client sends bursts
+    cluster.run();
+    const NodeId client = cluster.client(0).id();
+    int probe_count = 0;
+    cluster.filter = [&](const NodeId& from, const NodeId&, const Message& message) {
+      const auto* status = get_if<StatusRequest>(&message.body);
+      const bool is_probe = from == client && status != nullptr && message.id != RequestId{};
+      return !is_probe || ++probe_count <= 3 * count;
+    };
+    std::vector<OperationId> puts;
+    puts.reserve(static_cast<std::size_t>(count));
+    for (int i = 0; i < count; ++i) {
+      puts.push_back(cluster.begin_write(
+          0, CoreCluster::put_of("k" + std::to_string(i), Bytes(20'000, 'v'), {})));
+    }
+    // A node answers all its messages at one moment.
+    while (!cluster.queue.empty()) {
+      cluster.now.steady = cluster.now.steady + microseconds(100);
+      for (std::size_t left = cluster.queue.size(); left > 0; --left) cluster.deliver_next();
+    }
+    cluster.run();
+    EXPECT_LE(probe_count, 3 * count);
+    for (const OperationId put : puts) {
+      ASSERT_TRUE(cluster.replies.contains(put)) << count;
+      EXPECT_TRUE(holds_alternative<WriteReply>(cluster.replies.at(put).outcome)) << count;
+    }
+  }
 }
 
 // I13: "not applied" of the second try is no word about the first.
