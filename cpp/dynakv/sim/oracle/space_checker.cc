@@ -23,6 +23,8 @@ class SpaceChecker final : public Checker {
     if (plan().disk_capacities.empty()) return;
     if (const auto* put = get_if<ReplicaPut>(&message.body)) {
       note_sent(message.id, put->object);
+    } else if (const auto* relayed = get_if<RelayedPut>(&message.body)) {
+      note_sent(message.id, relayed->object);
     } else if (const auto* hint = get_if<HintPut>(&message.body)) {
       note_sent(message.id, hint->object);
     } else if (const auto* error = get_if<ReplicaError>(&message.body)) {
