@@ -252,4 +252,19 @@ bool ClusterProbe::is_behind_damage(int node, const SimKey& key) const {
   });
 }
 
+bool ClusterProbe::has_other_copy(const SimKey& key, int node) const {
+  return std::ranges::any_of(owners_of(key), [&](const NodeId& owner) {
+    const int other = whole_owner(owner);
+    const auto copy = other < 0 || other == node ? std::nullopt : copy_of(other, key);
+    return copy && !copy->is_absent();
+  });
+}
+
+bool ClusterProbe::is_only_copy_corrupt(const SimKey& key) const {
+  return std::ranges::any_of(owners_of(key), [&](const NodeId& owner) {
+    const int node = whole_owner(owner);
+    return node >= 0 && !copy_of(node, key) && !has_other_copy(key, node);
+  });
+}
+
 }  // namespace dynakv::checks

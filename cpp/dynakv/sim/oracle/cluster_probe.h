@@ -93,6 +93,10 @@ class ClusterProbe {
   /// Whether the node found corruption in the key's slot. A node that does not own the slot never
   /// repairs it, and cannot scan past it.
   bool is_behind_damage(int node, const SimKey& key) const;
+  /// Whether a running, recovered owner other than `node` holds the key.
+  bool has_other_copy(const SimKey& key, int node) const;
+  /// Whether an owner's copy is corrupt, and no other owner has the key to replace it with.
+  bool is_only_copy_corrupt(const SimKey& key) const;
 
  private:
   /// At least half of the members of every layout so far have never had their clock set wrong.

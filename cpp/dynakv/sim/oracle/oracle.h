@@ -87,6 +87,7 @@ class Oracle {
   // See ClusterProbe.
   bool is_register(const SimKey& key) const { return cluster_.is_register(key); }
   bool has_lasting_damage() const { return cluster_.has_lasting_damage(); }
+  bool is_only_copy_corrupt(const SimKey& key) const { return cluster_.is_only_copy_corrupt(key); }
   std::optional<Object> common_copy(const SimKey& key) const { return cluster_.common_copy(key); }
 
  private:

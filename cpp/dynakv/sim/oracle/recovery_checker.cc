@@ -1,7 +1,5 @@
 // I15, I20: long after the last fault, every node has recovered and has repaired the corrupt
 // objects that it found.
-#include <algorithm>
-
 #include "dynakv/base/check.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/oracle/checker.h"
@@ -66,21 +64,11 @@ class RecoveryChecker final : public Checker {
         const SimKey key{Bytes(parts->key), Bytes(parts->bucket)};
         // The node serves no reads of keys that it no longer owns.
         if (!cluster().owns_now(at.id(), key)) continue;
-        if (has_other_copy(key, node)) {
+        if (cluster().has_other_copy(key, node)) {
           report("I20", at.name() + " still cannot read " + key.text());
         }
       }
     }
-  }
-
-  /// Whether a running, recovered owner other than `node` holds the key.
-  bool has_other_copy(const SimKey& key, int node) const {
-    const std::vector<NodeId> owners = cluster().owners_of(key);
-    return std::any_of(owners.begin(), owners.end(), [&](const NodeId& owner) {
-      const int other = cluster().whole_owner(owner);
-      const auto copy = other < 0 || other == node ? std::nullopt : cluster().copy_of(other, key);
-      return copy && !copy->is_absent();
-    });
   }
 };
 

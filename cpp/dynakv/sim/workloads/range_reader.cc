@@ -1,5 +1,6 @@
 #include "dynakv/sim/workloads/range_reader.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -88,10 +89,17 @@ bool RangeReader::take(const Reply& reply) {
     // that never end are I23's to report.
     const bool admits_few = std::cmp_less(plan_.simulation.protocol.admission.in_flight_max,
                                           plan_.simulation.client.attempts_max);
-    if (error.code == ErrorCode::overloaded && admits_few) return true;
+    if ((error.code == ErrorCode::overloaded && admits_few) || meets_lost_item(read)) return true;
     oracle_.report("range", "a healed cluster does not serve a range read: " + error.message);
   }
   return true;
+}
+
+bool RangeReader::meets_lost_item(const Read& read) const {
+  const SimKey name{read.operation.key, read.operation.bucket};
+  return std::ranges::any_of(collections_.at(name), [&](const Bytes& sort_key) {
+    return oracle_.is_only_copy_corrupt({name.name + sort_key, name.bucket});
+  });
 }
 
 void RangeReader::check_page(const Read& read, const ItemRangeReply& page) {

@@ -40,6 +40,8 @@ class RangeReader {
   void ask(Read read);
   void ask_after(Duration pause, Read read);
   void check_page(const Read& read, const ItemRangeReply& page);
+  /// Whether the read must fail, because it would otherwise treat a corrupt item as absent (I20).
+  bool meets_lost_item(const Read& read) const;
 
   const Plan& plan_;
   Simulation& simulation_;
