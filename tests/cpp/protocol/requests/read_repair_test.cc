@@ -72,6 +72,23 @@ TEST_F(Repairs, AReadBringsOwnersUpToDateInTheBackground) {
   EXPECT_EQ(repairs(), 2u);
 }
 
+// I23: the replies of all admitted gets can arise in one step, when nothing refuses them any more.
+TEST_F(Repairs, AGetCountsItsReplyBesideTheCopyThatItKeepsForRepairs) {
+  start(ReadRepair::background);
+  const Bytes value(100'000, 'v');
+  cluster().put(0, "k", value);
+  cluster().run();
+  std::size_t counted = 0;
+  cluster().filter = [&](const NodeId&, const NodeId& to, const Message& message) {
+    if (holds_alternative<ReplicaGetReply>(message.body)) {
+      counted = std::max(counted, cluster().core(cluster().index_of(to)).in_flight_bytes());
+    }
+    return true;
+  };
+  EXPECT_EQ(CoreCluster::values_of(cluster().get(0, "k")), Values{value});
+  EXPECT_GE(counted, 2 * value.size());
+}
+
 TEST_F(Repairs, AnOwnerThatIsSlowToSayWhatItHasIsRepairedAllTheSame) {
   start(ReadRepair::background);
   cluster().put(0, "k", "1");

@@ -114,8 +114,8 @@ void GetCoordinator::advance(Now now, Gets::iterator at, Outbox& out) {
     gets_.set_bytes(get, kept + get.held_reply->object.size());
     await_blocking_repair(now, at, out);
   } else {
-    // The reply will be a second copy, which matters for a large object.
-    gets_.set_bytes(get, kept + (joined > kFrameBodyBytesMax ? joined : 0));
+    // The reply will be a second copy.
+    gets_.set_bytes(get, kept + joined);
     await_quorum(now, at, out);
   }
 }
