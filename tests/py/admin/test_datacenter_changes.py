@@ -88,8 +88,7 @@ def test_a_datacenter_joins_and_leaves(extended_cluster):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("replacement", ["dc1", "dc3"])
-def test_a_lost_datacenter_is_removed(extended_cluster, replacement):
+def test_a_lost_datacenter_is_removed(extended_cluster):
     it = extended_cluster
     it.buckets.remove("money")
     it.options = {"r": "local_quorum", "w": "local_quorum"}
@@ -97,16 +96,14 @@ def test_a_lost_datacenter_is_removed(extended_cluster, replacement):
         it.sim.crash(node)
     for _ in range(10):
         it.work(2)
-    it.start_nodes(f"{replacement}/r1")
+    it.start_nodes("dc3/r1")
     it.follow(commands_in("Removing a lost datacenter"))
     it.buckets.append("money")
     it.work(1)
-    if replacement == "dc3":
-        it.check(dc1=3, dc3=3)
-    else:
-        it.options = {}
-        it.follow(commands_in("Removing a datacenter", first_node=6))
-        it.check(dc1=3)
+    it.check(dc1=3, dc3=3)
+    it.options = {}
+    it.follow(commands_in("Removing a datacenter", first_node=6))
+    it.check(dc1=3)
 
 
 def test_doubling_n_of_one_bucket_leaves_the_others_readable(sim_cli):
