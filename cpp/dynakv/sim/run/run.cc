@@ -450,7 +450,10 @@ void Run::final_reads() {
     if (*rate != 0) *rate = kFinalLinkRate;
   }
   let_clients_learn();
-  std::uint64_t dropped_before_repair = total_of("expired_values_dropped");
+  const auto trimmed_count = [&] {
+    return total_of("expired_values_dropped") + total_of("contexts_shortened");
+  };
+  std::uint64_t trimmed_before_repair = trimmed_count();
   repair_by_reading();
   let_moves_end();
   let_rounds_end();
@@ -461,17 +464,16 @@ void Run::final_reads() {
   if (plan_.exceeds_loss_budget && plan_.has(FaultKind::damage)) read_all_keys();
   const auto repairs_and_hints = [&] { return total_of("read_repairs") + total_of("hints_made"); };
   std::uint64_t before = 0;
-  // The cluster is not quiescent if an accepted layout is chosen minutes later, or if an
-  // owner has dropped an expired value since the previous reads. Nor is it if one with a slow clock
-  // still has such a value, which only a read through a coordinator finds.
+  // The cluster is not quiescent if an accepted layout is chosen minutes later, or if an owner has
+  // dropped an expired value or shortened a context since the previous reads. Nor is it if one with
+  // a slow clock still has such a value, which only a read through a coordinator finds.
   for (bool is_at_rest = false; !is_at_rest;) {
     const LayoutVersion known = newest_layout();
-    const std::uint64_t dropped =
-        std::exchange(dropped_before_repair, total_of("expired_values_dropped"));
+    const std::uint64_t trimmed = std::exchange(trimmed_before_repair, trimmed_count());
     const std::ptrdiff_t uneven = oracle_.uneven_key_count();
     before = repairs_and_hints();
     read_all_keys();
-    is_at_rest = known == newest_layout() && dropped == total_of("expired_values_dropped") &&
+    is_at_rest = known == newest_layout() && trimmed == trimmed_count() &&
                  oracle_.uneven_key_count() >= uneven;
     if (known != newest_layout()) let_moves_end();
   }
