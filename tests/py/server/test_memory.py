@@ -186,7 +186,7 @@ def test_nodes_stay_within_the_budget_under_overload_and_during_a_recovery(machi
 
         def work(client):
             keys = [f"{size}:{client}:{number}" for number in range(count)]
-            with machines.connect("a", retry=dynakv.RetryPolicy(attempts=100)) as kv:
+            with machines.connect("a", retry=dynakv.RetryPolicy(attempts=100), timeout=60) as kv:
                 written = kv.put_many(dict.fromkeys(keys, value), overwrite=True)
                 kv.get_many(keys)
             return sum(isinstance(each, dynakv.PutResult) for each in written)
