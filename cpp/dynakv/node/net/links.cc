@@ -29,6 +29,7 @@ Links::Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& ha
       peers_(options.wire_version),
       dials_(random.stream("dials")),
       admission_(transport_, handler, options.client_count_max),
+      turns_(random.stream("turns")),
       faults_(random.stream("faults")),
       transport_(reactor, options.transport, *this) {}
 
@@ -221,7 +222,11 @@ void Links::end_input(Link& link) {
     handler_.handle_message_skipped(link.peer(), id);
   }
   if (link.input_bytes == 0) return link.notice_at.reset();
-  if (link.is_client) await_turn(link);
+  if (link.is_client) {
+    await_turn(link);
+  } else {
+    turns_.note_peer_input(handler_.link_now().steady, link.input_bytes);
+  }
   announce_transfer(link);
 }
 
@@ -266,7 +271,7 @@ bool Links::is_allowed(const Link& link, const Message& message) {
     allowed = handler_.check_older_request(message.body, peers_.version_with(link.peer()));
   if (allowed) return true;
   const auto deny = [&](RequestId id) {
-    turns_.note_reply(link.connection, id);
+    turns_.note_reply(handler_.link_now().steady, link.connection, id);
     Bytes* out = transport_.output(link.connection);
     if (out == nullptr) return;
     (void)encode_message({id, ErrorReply{allowed.error()}}, *out, message_bytes_max_,
@@ -526,8 +531,9 @@ bool Links::is_older_client(const NodeId& peer) const {
 }
 
 bool Links::send(std::span<const NodeId> to, const Message& message) {
-  if (turns_.has_turns() && to.size() == 1)
-    turns_.note_reply(peers_.outgoing(to.front()), message.id);
+  if (turns_.is_in_use() && to.size() == 1 && proof_of(to.front()) != nullptr) {
+    turns_.note_reply(handler_.link_now().steady, peers_.outgoing(to.front()), message.id);
+  }
   const bool is_distant_bulk =
       has_distant_peers_ && is_bulk(message.body) &&
       std::ranges::any_of(to, [this](const NodeId& peer) { return peers_.is_distant(peer); });

@@ -53,7 +53,9 @@ bool UploadTurns::has_room_for(Instant now, std::size_t bytes) {
 }
 
 void UploadTurns::grant(Instant now, ConnectionId connection) {
-  const Sender& sender = senders_.at(connection);
+  Sender& sender = senders_.at(connection);
+  sender.granted_at = now;
+  if (sender.bytes >= kHugeMessageBytes) backoff_.note_turn(now);
   line_.erase({sender.finish, connection});
   arrivals_.erase({sender.waits_since, connection});
   served_ = std::max(served_, sender.finish - sender.bytes);
@@ -66,13 +68,21 @@ std::optional<ConnectionId> UploadTurns::take_granted(Instant now) {
   looked_at_ = now;
   const bool is_overdue = now - arrivals_.begin()->first >= wait_max_;
   const ConnectionId next = is_overdue ? arrivals_.begin()->second : line_.begin()->second;
-  if (!has_room_for(now, senders_.at(next).bytes) && !is_overdue) return std::nullopt;
+  const std::size_t bytes = senders_.at(next).bytes;
+  const bool is_paused = bytes >= kHugeMessageBytes && backoff_.is_pausing(now);
+  if ((!has_room_for(now, bytes) || is_paused) && !is_overdue) return std::nullopt;
   if (now - senders_.at(next).waits_since >= kLongWait) long_waits_.insert(next);
   grant(now, next);
   return next;
 }
 
-void UploadTurns::note_reply(ConnectionId connection, RequestId request) {
+void UploadTurns::note_reply(Instant now, ConnectionId connection, RequestId request) {
+  const auto sender = senders_.find(connection);
+  if (sender == senders_.end() || sender->second.bytes < kHugeMessageBytes) {
+    backoff_.note_bystander(now);
+  } else if (sender->second.request == request) {
+    backoff_.note_own_value(now, now - sender->second.granted_at);
+  }
   std::erase_if(turns_, [&](const Turn& turn) {
     return turn.connection == connection && turn.request == request;
   });

@@ -2,7 +2,7 @@
 // costs the node neither memory nor time, so other requests wait for few large values.
 //
 // A turn lasts from the request's first bytes to its reply. The client that has recently sent least
-// is next (start-time fair queueing).
+// is next (start-time fair queueing). A huge one that has had to wait also obeys UploadBackoff.
 //
 // Invariant 1: no request waits longer than kWaitMax, or kFrontendWaitMax.
 // Invariant 2: a slow sender or a request that waits for a peer is no load. It holds its turn until
@@ -22,6 +22,7 @@
 
 #include "dynakv/adapters/transport.h"
 #include "dynakv/adapters/wire/wire_codec.h"
+#include "dynakv/node/net/upload_backoff.h"
 
 namespace dynakv {
 
@@ -29,6 +30,8 @@ namespace dynakv {
 inline constexpr std::size_t kLargeRequestBytes = 64U << 10;
 /// The same in a front end, which often learns a request's size only at its end.
 inline constexpr std::size_t kLargeFrontendRequestBytes = 256U << 10;
+/// A huge message travels in parts.
+inline constexpr std::size_t kHugeMessageBytes = kFrameBodyBytesMax;
 /// Of the requests that have a turn together. One always has.
 inline constexpr std::size_t kUploadWindowBytes = 10U << 20;
 
@@ -58,7 +61,7 @@ class UploadTurns {
   /// Whether a request of this size must wait for memory.
   using MemoryCheck = std::function<bool(std::size_t bytes)>;
 
-  UploadTurns() = default;
+  explicit UploadTurns(Random random) : backoff_(random) {}
   /// For a front end, whose requests hold several copies of their values while they wait for peers.
   /// A request that `lacks_memory` gets a turn only when it is overdue.
   explicit UploadTurns(MemoryCheck lacks_memory)
@@ -74,7 +77,12 @@ class UploadTurns {
   /// Whether the request that is arriving has waited kLongWait. A front end's requests carry no
   /// deadline, so it drops such a request if the client has closed the connection.
   bool has_waited_long(ConnectionId connection) const { return long_waits_.contains(connection); }
-  void note_reply(ConnectionId connection, RequestId request);
+  /// Of any reply to a client, while is_in_use().
+  void note_reply(Instant now, ConnectionId connection, RequestId request);
+  /// A peer's input has ended inside a message, of which so many bytes are kept.
+  void note_peer_input(Instant now, std::size_t kept_bytes) {
+    if (kept_bytes >= kHugeMessageBytes) backoff_.note_peer_value(now);
+  }
   /// The node's loop has been idle for so long, and its disk was not behind.
   void note_spare_time(Duration time) { spare_time_ = spare_time_ + time; }
   void forget(ConnectionId connection);
@@ -85,7 +93,7 @@ class UploadTurns {
     return has_waiting() ? looked_at_ + kSpareLease / 4 : Instant::far_future();
   }
 
-  bool has_turns() const { return !turns_.empty(); }
+  bool is_in_use() const { return !turns_.empty() || has_waiting(); }
   std::vector<ConnectionId> waiting() const;
   bool has_waiting() const { return !line_.empty(); }
   std::uint64_t delayed_count() const { return delayed_count_; }
@@ -100,6 +108,7 @@ class UploadTurns {
     /// In bytes that each sender would have had by then, if all were served alike.
     std::uint64_t finish = 0;
     Instant waits_since;
+    Instant granted_at;
   };
   struct Turn {
     ConnectionId connection{};
@@ -114,6 +123,8 @@ class UploadTurns {
 
   Duration wait_max_ = kWaitMax;
   MemoryCheck lacks_memory_;
+  /// In a front end, it learns of no replies and so never pauses.
+  UploadBackoff backoff_{Random(0)};
   std::map<ConnectionId, Sender> senders_;
   /// By Sender::finish.
   std::set<std::pair<std::uint64_t, ConnectionId>> line_;

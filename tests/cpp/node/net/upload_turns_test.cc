@@ -18,7 +18,7 @@ class Uploads : public ::testing::Test {
     return turns.must_wait(now, ConnectionId{connection}, {RequestId{request}, length}, 100);
   }
 
-  UploadTurns turns;
+  UploadTurns turns{Random(1)};
   Instant now;
 };
 
@@ -26,9 +26,9 @@ TEST_F(Uploads, WaitForAReplyUnlessTheyAreSmallOrHaveBegun) {
   EXPECT_FALSE(must_wait(1, kLarge));
   EXPECT_FALSE(must_wait(10, kLargeRequestBytes - 1));
   EXPECT_TRUE(must_wait(11, kLargeRequestBytes));
-  turns.note_reply(ConnectionId{1}, RequestId{2});
+  turns.note_reply(now, ConnectionId{1}, RequestId{2});
   EXPECT_EQ(turns.take_granted(now), std::nullopt);
-  turns.note_reply(ConnectionId{1}, RequestId{1});
+  turns.note_reply(now, ConnectionId{1}, RequestId{1});
   EXPECT_EQ(turns.take_granted(now), ConnectionId{11});
 }
 
@@ -48,6 +48,47 @@ TEST_F(Uploads, DoNotWaitForOthersThatLeaveTheNodeIdle) {
   turns.note_spare_time(UploadTurns::kSpareLease / 2);
   EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
   EXPECT_EQ(turns.next_look(), Instant::far_future());
+}
+
+class HugeUploads : public Uploads {
+ protected:
+  static constexpr Duration kTook = milliseconds(200);
+
+  /// One upload has been answered, and another waits.
+  void end_one(std::size_t waiting_bytes, bool has_bystander) {
+    EXPECT_TRUE(must_wait(10, waiting_bytes));
+    now = now + kTook;
+    if (has_bystander) turns.note_reply(now, ConnectionId{20}, RequestId{1});
+    turns.note_reply(now, ConnectionId{1}, RequestId{1});
+  }
+};
+
+TEST_F(HugeUploads, PauseBesideSmallRequestsForAPartOfTheLastTurn) {
+  end_one(kHugeMessageBytes, true);
+  EXPECT_EQ(turns.take_granted(now), std::nullopt);
+  EXPECT_EQ(turns.take_granted(now + kTook), ConnectionId{10});
+}
+
+TEST_F(HugeUploads, DoNotPauseWithoutSmallRequests) {
+  end_one(kHugeMessageBytes, false);
+  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+}
+
+TEST_F(HugeUploads, DoNotMakeSmallerOnesPause) {
+  end_one(kHugeMessageBytes - 1, true);
+  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+}
+
+TEST_F(HugeUploads, PauseWhilePeersSendTheirsButNotForLong) {
+  const Instant limit = now + UploadBackoff::kGapMax;
+  end_one(kHugeMessageBytes, true);
+  for (; now < limit; now = now + kTook) {
+    turns.note_reply(now, ConnectionId{20}, RequestId{1});
+    turns.note_peer_input(now, kHugeMessageBytes);
+    EXPECT_EQ(turns.take_granted(now), std::nullopt);
+  }
+  turns.note_peer_input(now, kHugeMessageBytes);
+  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
 }
 
 TEST_F(Uploads, DoNotWaitLongForThoseThatNeverEnd) {
