@@ -79,7 +79,7 @@ class UploadTurns {
   bool has_waited_long(ConnectionId connection) const { return long_waits_.contains(connection); }
   /// Of any reply to a client, while is_in_use().
   void note_reply(Instant now, ConnectionId connection, RequestId request);
-  /// A peer's input has ended inside a message, of which so many bytes are kept.
+  /// A peer's input has ended inside a message, of which `kept_bytes` have arrived.
   void note_peer_input(Instant now, std::size_t kept_bytes) {
     if (kept_bytes >= kHugeMessageBytes) backoff_.note_peer_value(now);
   }
