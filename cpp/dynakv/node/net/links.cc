@@ -18,6 +18,10 @@ namespace {
 /// An older node replies on a client's newest link, even if that is unused.
 constexpr std::uint8_t kRepliesOnUsedLinkSince = 12;
 
+bool answers_probe(const Body& body) {
+  return holds_alternative<StatusReply>(body) || holds_alternative<ClockReading>(body);
+}
+
 }  // namespace
 
 Links::Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& handler,
@@ -531,7 +535,8 @@ bool Links::is_older_client(const NodeId& peer) const {
 }
 
 bool Links::send(std::span<const NodeId> to, const Message& message) {
-  if (turns_.is_in_use() && to.size() == 1 && proof_of(to.front()) != nullptr) {
+  if (turns_.is_in_use() && to.size() == 1 && !answers_probe(message.body) &&
+      proof_of(to.front()) != nullptr) {
     turns_.note_reply(handler_.link_now().steady, peers_.outgoing(to.front()), message.id);
   }
   const bool is_distant_bulk =

@@ -17,6 +17,7 @@ bool UploadTurns::must_wait(Instant now, ConnectionId connection,
   const std::size_t guess =
       sender.parts_bytes != 0 ? sender.parts_bytes : AdmissionOptions().value_bytes_max;
   sender.bytes = is_in_parts ? std::max(guess, kFrameBodyBytesMax) : message.length;
+  if (sender.bytes >= kHugeMessageBytes) sender.is_bystander_from = now + kHugeSenderTime;
   sender.finish = std::max(sender.finish, served_) + sender.bytes;
   if (line_.empty() && has_room_for(now, sender.bytes)) {
     grant(now, connection);
@@ -54,8 +55,11 @@ bool UploadTurns::has_room_for(Instant now, std::size_t bytes) {
 
 void UploadTurns::grant(Instant now, ConnectionId connection) {
   Sender& sender = senders_.at(connection);
-  sender.granted_at = now;
-  if (sender.bytes >= kHugeMessageBytes) backoff_.note_turn(now);
+  if (sender.bytes >= kHugeMessageBytes) {
+    sender.huge_request = sender.request;
+    sender.granted_at = now;
+    backoff_.note_turn(now);
+  }
   line_.erase({sender.finish, connection});
   arrivals_.erase({sender.waits_since, connection});
   served_ = std::max(served_, sender.finish - sender.bytes);
@@ -78,9 +82,9 @@ std::optional<ConnectionId> UploadTurns::take_granted(Instant now) {
 
 void UploadTurns::note_reply(Instant now, ConnectionId connection, RequestId request) {
   const auto sender = senders_.find(connection);
-  if (sender == senders_.end() || sender->second.bytes < kHugeMessageBytes) {
+  if (sender == senders_.end() || now >= sender->second.is_bystander_from) {
     backoff_.note_bystander(now);
-  } else if (sender->second.request == request) {
+  } else if (sender->second.huge_request == request) {
     backoff_.note_own_value(now, now - sender->second.granted_at);
   }
   std::erase_if(turns_, [&](const Turn& turn) {

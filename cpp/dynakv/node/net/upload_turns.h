@@ -57,6 +57,8 @@ class UploadTurns {
   static constexpr Duration kFrontendWaitMax = seconds(15);
   /// After such a wait, the request's client may have given up and written a newer value.
   static constexpr Duration kLongWait = milliseconds(500);
+  /// A client is no bystander for so long after it has begun a huge request.
+  static constexpr Duration kHugeSenderTime = seconds(10);
 
   /// Whether a request of this size must wait for memory.
   using MemoryCheck = std::function<bool(std::size_t bytes)>;
@@ -77,7 +79,7 @@ class UploadTurns {
   /// Whether the request that is arriving has waited kLongWait. A front end's requests carry no
   /// deadline, so it drops such a request if the client has closed the connection.
   bool has_waited_long(ConnectionId connection) const { return long_waits_.contains(connection); }
-  /// Of any reply to a client, while is_in_use().
+  /// Of any reply to a client, except to a probe, while is_in_use().
   void note_reply(Instant now, ConnectionId connection, RequestId request);
   /// A peer's input has ended inside a message, of which `kept_bytes` have arrived.
   void note_peer_input(Instant now, std::size_t kept_bytes) {
@@ -108,7 +110,10 @@ class UploadTurns {
     /// In bytes that each sender would have had by then, if all were served alike.
     std::uint64_t finish = 0;
     Instant waits_since;
+    /// Its latest huge request that has had a turn. The next may be waiting already.
+    std::optional<RequestId> huge_request;
     Instant granted_at;
+    Instant is_bystander_from;
   };
   struct Turn {
     ConnectionId connection{};

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -10,6 +11,9 @@
 
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/protocol/messages/admin/status_messages.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
+#include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/clock_reading.h"
 #include "tests/cpp/support/wait.h"
 
 namespace dynakv {
@@ -18,6 +22,7 @@ namespace {
 constexpr NodeId kA{0, 1};
 constexpr NodeId kB{0, 2};
 constexpr NodeId kClient{0, 3};
+constexpr NodeId kOtherClient{0, 4};
 constexpr NodeId kStranger{0, 9};
 
 /// One node's links, and what it hears of them.
@@ -38,7 +43,7 @@ class Side final : private LinksHandler, private Greeter {
   NodeId own_id() const override { return id_; }
   Hello hello_for(const NodeId&) const override {
     Hello hello{.sender = id_, .name = "n" + std::to_string(id_.low)};
-    if (id_ == kClient) hello.role = Role::client;
+    if (id_ == kClient || id_ == kOtherClient) hello.role = Role::client;
     return hello;
   }
   Status check_hello(const Hello& hello) const override {
@@ -59,7 +64,9 @@ class Side final : private LinksHandler, private Greeter {
     events.push_back("down n" + std::to_string(peer.low));
   }
   void expect(std::span<const Message> messages) override { expected.push_back(messages.size()); }
-  void handle_peer_message(const NodeId& from, Message&&) override { heard_from.push_back(from); }
+  void handle_peer_message(const NodeId& from, Message&& message) override {
+    if (!holds_alternative<TransferNotice>(message.body)) heard_from.push_back(from);
+  }
   void handle_dial_failed(const std::string&, const std::string& reason) override {
     dial_failure = reason;
   }
@@ -106,6 +113,13 @@ class LinksTest : public ::testing::Test, private ReactorHandler {
     side.reset();
   }
   void passes(Duration time) { now_.steady = now_.steady + time; }
+  /// Returns the side that has dialled.
+  std::unique_ptr<Side> connect(const NodeId& id, const Side& to) {
+    auto made = side(id);
+    made->links.set_targets({{to.id(), to.address}});
+    EXPECT_TRUE(turns_until([&] { return made->links.is_up(to.id()); }));
+    return made;
+  }
   /// Turns, in which the clock of the links stands still, until it holds.
   template <typename Predicate>
   bool turns_until(Predicate holds) {
@@ -291,12 +305,7 @@ TEST_F(LinksTest, AContactThatBecomesATargetKeepsItsLink) {
 /// it reconnects before the node has noticed the end of the first.
 class SecondLinkTest : public LinksTest {
  protected:
-  std::unique_ptr<Side> client_of(const Side& node) {
-    auto client = side(kClient);
-    client->links.set_targets({{node.id(), node.address}});
-    EXPECT_TRUE(turns_until([&] { return client->links.is_up(node.id()); }));
-    return client;
-  }
+  std::unique_ptr<Side> client_of(const Side& node) { return connect(kClient, node); }
   void request(Side& client, Side& node) {
     node.heard_from.clear();
     EXPECT_TRUE(client.sends(node.id(), StatusRequest{}));
@@ -370,6 +379,60 @@ TEST_F(LinksTest, WhoIsNoTargetAnyMoreIsHungUp) {
   a->links.set_targets({});
   EXPECT_EQ(a->events, (Events{"up n2", "down n2"}));
   EXPECT_EQ(a->links.up_count(), 0u);
+}
+
+/// A peer has sent a huge value. A client has sent one too, and its second waits for a turn.
+class HugeUploadLinksTest : public LinksTest {
+ protected:
+  static constexpr Duration kTook = milliseconds(200);
+
+  void SetUp() override {
+    receive_from_peer();
+    send(*writer_, kA, 1, huge_);
+    send(*writer_, kA, 2, huge_);
+    ASSERT_TRUE(turns_until([&] { return node_->links.uploads_delayed() == 1; }));
+    passes(kTook);
+  }
+  static void send(Side& from, const NodeId& to, std::uint64_t id, const Body& body) {
+    EXPECT_TRUE(from.links.send({&to, 1}, {RequestId{id}, body}));
+  }
+  void receive_from_peer() {
+    node_->heard_from.clear();
+    send(*peer_, kA, 1, huge_);
+    EXPECT_TRUE(turns_until([&] { return !node_->heard_from.empty(); }));
+  }
+  bool is_paused() {
+    node_->links.run_timers(now_.steady);
+    node_->links.grant_turns(now_.steady);
+    return node_->links.next_timer() <= now_.steady + UploadTurns::kSpareLease / 4;
+  }
+
+  const WriteRequest huge_{.value = Bytes(8U << 20, 'x')};
+  std::unique_ptr<Side> node_ = side(kA);
+  std::unique_ptr<Side> peer_ = connect(kB, *node_);
+  std::unique_ptr<Side> writer_ = connect(kClient, *node_);
+  std::unique_ptr<Side> other_ = connect(kOtherClient, *node_);
+};
+
+TEST_F(HugeUploadLinksTest, ItPausesAfterTheNodesOwnValueAndAfterAPeers) {
+  send(*node_, kOtherClient, 1, GetReply{});
+  send(*node_, kClient, 1, GetReply{});
+  EXPECT_TRUE(is_paused());
+
+  passes(kTook);
+  receive_from_peer();
+  EXPECT_TRUE(is_paused());
+
+  passes(kTook);
+  EXPECT_FALSE(is_paused());
+  EXPECT_TRUE(turns_until([&] { return node_->heard_from.back() == kClient; }));
+}
+
+TEST_F(HugeUploadLinksTest, ItDoesNotPauseForAClientThatOnlyProbes) {
+  send(*node_, kOtherClient, 1, StatusReply{});
+  send(*node_, kOtherClient, 2, ClockReading{});
+  send(*node_, kClient, 1, GetReply{});
+  EXPECT_FALSE(is_paused());
 }
 
 }  // namespace

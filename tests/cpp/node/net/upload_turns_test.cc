@@ -55,8 +55,9 @@ class HugeUploads : public Uploads {
   static constexpr Duration kTook = milliseconds(200);
 
   /// One upload has been answered, and another waits.
-  void end_one(std::size_t waiting_bytes, bool has_bystander) {
+  void end_one(std::size_t waiting_bytes, bool has_bystander, bool has_peers = true) {
     EXPECT_TRUE(must_wait(10, waiting_bytes));
+    if (has_peers) turns.note_peer_input(now, kHugeMessageBytes);
     now = now + kTook;
     if (has_bystander) turns.note_reply(now, ConnectionId{20}, RequestId{1});
     turns.note_reply(now, ConnectionId{1}, RequestId{1});
@@ -72,6 +73,32 @@ TEST_F(HugeUploads, PauseBesideSmallRequestsForAPartOfTheLastTurn) {
 TEST_F(HugeUploads, DoNotPauseWithoutSmallRequests) {
   end_one(kHugeMessageBytes, false);
   EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+}
+
+TEST_F(HugeUploads, DoNotPauseUnlessPeersHaveSomeToo) {
+  end_one(kHugeMessageBytes, true, false);
+  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+}
+
+TEST_F(HugeUploads, DoNotPauseForTheSmallerValuesOfTheirWriters) {
+  EXPECT_TRUE(must_wait(2, kLargeRequestBytes, 2));
+  turns.note_reply(now, ConnectionId{2}, RequestId{1});
+  EXPECT_EQ(turns.take_granted(now), ConnectionId{2});
+  turns.note_reply(now, ConnectionId{2}, RequestId{2});
+  EXPECT_FALSE(must_wait(6, kLarge));
+  end_one(kHugeMessageBytes, false);
+  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+}
+
+TEST_F(HugeUploads, PauseForAClientThatHasSentNoneForAWhile) {
+  now = now + UploadTurns::kHugeSenderTime;
+  EXPECT_FALSE(must_wait(1, kUploadWindowBytes, 2));
+  EXPECT_TRUE(must_wait(10, kHugeMessageBytes));
+  turns.note_peer_input(now, kHugeMessageBytes);
+  now = now + kTook;
+  turns.note_reply(now, ConnectionId{2}, RequestId{2});
+  turns.note_reply(now, ConnectionId{1}, RequestId{2});
+  EXPECT_EQ(turns.take_granted(now), std::nullopt);
 }
 
 TEST_F(HugeUploads, DoNotMakeSmallerOnesPause) {
