@@ -133,7 +133,11 @@ void run_scenario(std::uint64_t seed, RunResult& result) {
                                   dynakv::check_sequential_writes,  dynakv::check_consumed_jobs,
                                   dynakv::check_neighbours,         dynakv::check_long_outage,
                                   dynakv::check_reaping_rate};
+  // Plans have one application, so only a scenario can reach this situation.
+  constexpr std::size_t kSpared = place_of(dynakv::Sometimes::modest_sender_was_spared);
+  const std::uint64_t spared_before = dynakv::point_counts()[kSpared];
   result.violations = kScenarios.at(seed / kSickNodeEvery % kScenarios.size())(seed);
+  result.points[kSpared] += dynakv::point_counts()[kSpared] - spared_before;
   if (!result.violations.empty()) result.kind = RunKind::safety;
 }
 
