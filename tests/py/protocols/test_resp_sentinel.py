@@ -108,6 +108,46 @@ def test_a_master_that_leaves_sends_its_clients_to_its_successor(wait_until):
 
 
 @pytest.mark.thorough
+def test_a_leaver_serves_again_when_it_replaces_a_dead_member(wait_until):
+    def has_quorum(address):
+        with suppress(ConnectionError), RespClient(address) as client:
+            return client("SENTINEL", "CKQUORUM", "mymaster")[1].startswith(b"OK")
+
+    def interrupts_a_leave():
+        """False if the leaver finished before the other member died."""
+        with dynakv.LocalCluster(4, resp=True, buckets={"db0": STRONG}) as cluster:
+            leaver, victim, _ = owners_of_db0(cluster)
+            address, admin = cluster.resp_addresses[leaver], cluster.client().admin
+            with RespClient(address) as client:
+                client.value("INCR", "visits")
+            admin.commit(admin.plan(leave=[f"n{leaver}"], timeout=30))
+            wait_until(lambda: not has_quorum(address))
+            cluster.kill(victim)
+            if cluster.layout().stage == "settled" or not cluster.running[leaver]:
+                return False
+            admin.commit(admin.plan(dead=[f"n{victim}"], timeout=3), timeout=60)
+            cluster.wait_until("rebalanced")
+            wait_until(lambda: has_quorum(address))
+            with RespClient(address) as client:
+                assert client.value("INCR", "visits") == 2
+        return True
+
+    assert any(interrupts_a_leave() for _ in range(5))
+
+
+@pytest.mark.thorough
+def test_a_node_names_itself_rather_than_wait_for_slow_peers(wait_until):
+    with three_nodes(db0=STRONG) as cluster:
+        first, second, last = owners_of_db0(cluster)
+        # The node's own question leaves only after the time that it allows itself for an answer.
+        for peer in (first, second):
+            cluster.delay(last, peer, 0.35)
+        assert all_name(cluster, [last], last)()
+        cluster.heal()
+        wait_until(all_name(cluster, [last], first))
+
+
+@pytest.mark.thorough
 def test_a_node_names_a_master_that_only_the_others_reach(wait_until):
     with three_nodes(db0=STRONG) as cluster:
         first, second, _ = owners_of_db0(cluster)
