@@ -39,7 +39,7 @@ class CleanRoot:
         done = subprocess.run(
             command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout_s
         )
-        assert done.returncode == 0, f"{script}\n{done.stdout[-4000:]}{done.stderr[-4000:]}"
+        assert done.returncode == 0, f"{script}\n{done.stdout[-50_000:]}{done.stderr[-4000:]}"
         return done.stdout
 
     def install(self, *packages: str) -> str:

@@ -163,10 +163,10 @@ def test_a_renewal_to_another_algorithm_keeps_the_old_pair_until_both_files_are_
         shutil.copy(other_keys["RSA"] / "tls.key", home)
         round_trip(node, alice)
         assert days_left(node) == 20
-        assert capfd.readouterr().err.count("the old certificates stay in use") == 1
         shutil.copy(other_keys["RSA"] / "tls.crt", home)
         round_trip(node, alice)
         assert days_left(node) == 90
+    assert capfd.readouterr().err.count("the old certificates stay in use") == 1
 
 
 @pytest.mark.parametrize(
