@@ -5,7 +5,8 @@ other, reads their private attributes and local variables. If one is missing, th
 and the task or job gets a new session, which can add siblings but destroys no value.
 
 A thread job is represented by its future if it is AnyIO's, and by the task that awaits it if it is
-asgiref's. Before release 3.14, asgiref does not name that task, and the job's function stands in.
+asgiref's. The job's function stands in if that task is gone, or before asgiref 3.14, which does not
+name it.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ import inspect
 import sys
 import threading
 import time
+import weakref
 from collections.abc import Iterator
 from types import FrameType
 from typing import Any, NamedTuple
@@ -49,17 +51,20 @@ def current_job() -> object:
         return None
     if (asgiref := sys.modules.get(_ASGIREF)) is not None:
         # asgiref would name the same task for all greenlets of a job's thread.
-        if not hasattr(asgiref, "get_current_task") or current_greenlet_key():
+        if not _asgiref_names_tasks() or current_greenlet_key():
             return _job_at(inspect.currentframe())
         if (task := asgiref.get_current_task()) is not None:
             return task
+        # A job can outlive its task. Threads that have never run a job are spared the search.
+        if hasattr(getattr(asgiref.SyncToAsync, "threadlocal", None), "current_task"):
+            return _job_at(inspect.currentframe())
     is_worker = type(threading.current_thread()).__module__ == _ANYIO
     return _job_at(inspect.currentframe()) if is_worker else None
 
 
 def is_unnamed(job: object) -> bool:
     """Whether this job is of an asgiref release that does not name the task which awaits it."""
-    return not asyncio.isfuture(job)
+    return not asyncio.isfuture(job) and not _asgiref_names_tasks()
 
 
 def origin_of(part: object) -> object:
@@ -90,6 +95,10 @@ def runs_for_thread(task: Any) -> bool:
     # Top-level code with an await in it is a coroutine itself.
     module, function = _name_of(_frame_of(task))
     return function == "<module>" or module.partition(".")[0] in _PROMPTS
+
+
+def _asgiref_names_tasks() -> bool:
+    return hasattr(sys.modules.get(_ASGIREF), "get_current_task")
 
 
 def _is_task(candidate: object) -> bool:
@@ -168,13 +177,21 @@ def _stack(frame: FrameType | None) -> Iterator[FrameType]:
         frame = frame.f_back
 
 
+def _task_in_closure(frame: FrameType) -> object:
+    """Return the task that a frame's function has captured, by any name and perhaps weakly."""
+    captured = map(frame.f_locals.get, frame.f_code.co_freevars)
+    referents = (each() if isinstance(each, weakref.ref) else each for each in captured)
+    return next(filter(_is_task, referents), None)
+
+
 def _job_at(innermost: FrameType | None) -> object:
     """Return the job that a frame belongs to. A loop's stack has other frames of these modules."""
     asgiref, anyio = (getattr(sys.modules.get(it), "__dict__", {}) for it in (_ASGIREF, _ANYIO))
     for frame in _stack(innermost):
         if frame.f_globals is asgiref:
-            if frame.f_code.co_name == "run_child" and "get_current_task" in asgiref:
-                return frame.f_locals.get("calling_task")
+            knows_task = frame.f_code.co_name == "run_child" and _asgiref_names_tasks()
+            if knows_task and (task := _task_in_closure(frame)):
+                return task
             if frame.f_code.co_name == "thread_handler":
                 return frame.f_locals.get("func")
         elif frame.f_globals is anyio and frame.f_code.co_qualname in _ANYIO_JOBS:

@@ -13,6 +13,8 @@ RELEASES = {
     "httpx==0.27.0 pydantic==2.11.0 msgspec==0.19.0",
     # AnyIO 4 runs jobs differently, and asgiref 3.13 is the last that does not name their task.
     "between": "fastapi==0.115.3 starlette==0.41.0 anyio==4.4.0 asgiref<3.14",
+    # Later releases refer to a job's task weakly.
+    "strong reference": "asgiref==3.14.0",
 }
 
 

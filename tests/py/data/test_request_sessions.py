@@ -2,12 +2,13 @@
 
 import asyncio
 import contextlib
+import gc
 import itertools
 import subprocess
 import sys
 import threading
 import types
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 
 import dynakv
 import pytest
@@ -159,6 +160,35 @@ def test_a_job_finds_its_task_while_the_loop_starts_another_job():
         run.look(0)
         asyncio.run(main(pool))
     assert len(set(run.seen)) == (1 if NAMES_TASKS else 2)
+
+
+@pytest.mark.parametrize("starts_task", [False, True])
+def test_a_job_that_outlives_its_task_does_not_take_the_session_of_its_thread(starts_task):
+    run, jobs = Run(), []
+
+    class Late(ThreadPoolExecutor):
+        def submit(self, job):
+            jobs.append(job)
+            return Future()
+
+    async def look():
+        run.look(1)
+
+    async def main(pool):
+        function = (
+            asgiref.async_to_sync(look, force_new_loop=True) if starts_task else lambda: run.look(1)
+        )
+        job = asgiref.sync_to_async(function, thread_sensitive=False, executor=pool)
+        task = asyncio.create_task(job())
+        asyncio.get_running_loop().call_soon(task.cancel)
+        await asyncio.wait([task])
+
+    with dynakv.session_scope(), Late() as pool:
+        run.look(0)
+        asyncio.run(main(pool))
+        gc.collect()
+        jobs.pop()()
+    assert len({caller for _, caller in run.seen}) == len(run.seen) == 2
 
 
 def test_a_task_whose_starter_is_unknown_has_a_new_session(monkeypatch):
