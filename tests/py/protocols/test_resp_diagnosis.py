@@ -68,6 +68,18 @@ def test_the_slow_log_names_the_key_and_the_client_but_no_value():
             ]
 
 
+def test_the_threshold_of_the_slow_log_can_be_below_a_millisecond():
+    with (
+        dynakv.LocalCluster(2, n=2, storage="memory", resp=True, slow_request=1e-10) as cluster,
+        RespClient(cluster.resp_addresses[0]) as client,
+    ):
+        keys = [b"k%d" % number for number in range(50)]
+        for key in keys:
+            client.value("SET", key, "v")
+        logged = [entry[3] for entry in client.value("SLOWLOG", "GET", 128)]
+    assert logged == [[b"set", key] for key in reversed(keys)]
+
+
 def test_clients_of_all_nodes_are_listed_unblocked_and_killed(connect_strong, wait_until):
     admin, waiter, by_id, by_address = clients = [connect_strong(node) for node in range(4)]
     ids = [client.value("CLIENT", "ID") for client in clients]

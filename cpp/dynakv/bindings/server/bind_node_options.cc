@@ -12,6 +12,7 @@
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/bindings/admin/bind_layout.h"
 #include "dynakv/bindings/common/bind_errors.h"
+#include "dynakv/bindings/common/results.h"
 #include "dynakv/node/support/node_options.h"
 
 namespace dynakv {
@@ -49,13 +50,6 @@ class OptionsClass {
     });
   }
 
-  /// Takes seconds. They are rounded up, since zero turns these settings off.
-  void duration(const char* name, Duration NodeOptions::*member) {
-    setter<double>(name, [=](NodeOptions& options, double count) {
-      options.*member = milliseconds(static_cast<std::int64_t>(std::ceil(count * 1000)));
-    });
-  }
-
  private:
   py::class_<NodeOptions> class_;
 };
@@ -81,8 +75,13 @@ void bind_node_settings(OptionsClass& add) {
   add.field("client_count_max", &NodeOptions::client_count_max);
   add.field("compaction_rate_max", &NodeOptions::compaction_rate_max);
   add.field("custom_memtable", &NodeOptions::has_slot_memtable);
-  add.duration("script_timeout", &NodeOptions::script_timeout);
-  add.duration("slow_request", &NodeOptions::slow_request);
+  add.setter<double>("script_timeout", [](NodeOptions& options, double timeout) {
+    // Nodes report it in whole milliseconds. It is rounded up, since zero turns scripts off.
+    options.script_timeout = milliseconds(static_cast<std::int64_t>(std::ceil(timeout * 1000)));
+  });
+  add.setter<double>("slow_request", [](NodeOptions& options, double threshold) {
+    options.slow_request = duration_from(threshold);
+  });
   add.choice("resp_consistency", &NodeOptions::creates_strong_databases,
              {{"eventual", false}, {"strong", true}});
   add.choice("resp_quorum", &NodeOptions::resp_uses_local_quorum,
