@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Earlier releases, installed beside this tree.
 
-LAST_RELEASE=573b9b41
+LAST_RELEASE=d9923366
 # A commit never changes, so its wheel serves all checkouts.
 RELEASE_WHEELS=${XDG_CACHE_HOME:-$HOME/.cache}/dynakv/wheels
 

@@ -49,7 +49,8 @@ def assert_whole(kv):
 
 
 def test_the_releases_have_snapshots():
-    assert {"8691680", "f8612e8", "dd24f601", "424fa51f", "0502ff45", "573b9b41"} <= set(recorded())
+    releases = {"8691680", "f8612e8", "dd24f601", "424fa51f", "0502ff45", "573b9b41", "d9923366"}
+    assert releases <= set(recorded())
 
 
 def test_a_cluster_of_each_release_opens_whole(stored):
