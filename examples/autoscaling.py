@@ -91,9 +91,7 @@ class Shop:
     def run(self) -> None:
         while not self.closing.wait(0.1):
             began, size = time.monotonic(), self.rate // 10
-            for outcome in self._orders.put_many(self._contents(self.count, self.count + size)):
-                if isinstance(outcome, Exception):
-                    raise outcome
+            self._orders.put_many(self._contents(self.count, self.count + size))
             self._total.add(size)
             self.count += size
             self.longest_pause = max(self.longest_pause, time.monotonic() - began)

@@ -110,8 +110,6 @@ class Shortener:
         found, owned = await self._links.get_many(sorted(names)), []
         for name in sorted(names):
             link = found[name]
-            if isinstance(link, dynakv.DynakvError):
-                raise link
             if link.exists and link.value.user == user:
                 owned.append((name, link))
         return owned

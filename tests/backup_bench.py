@@ -40,12 +40,6 @@ def seconds_of(work: Callable[[], object]) -> float:
     return time.perf_counter() - begun
 
 
-def check(outcomes) -> None:
-    for each in outcomes:
-        if isinstance(each, dynakv.DynakvError):
-            raise each
-
-
 def measure_rates(count: int, folder: Path) -> dict[str, float]:
     """Return the seconds of each operation on `count` keys; both writers get an empty cluster."""
     draw = random.Random(1)
@@ -55,8 +49,8 @@ def measure_rates(count: int, folder: Path) -> dict[str, float]:
     times = {}
     with dynakv.LocalCluster(3, mode="process") as cluster:
         kv = cluster.client(options=PATIENT, sessions=False)
-        times["put_many"] = seconds_of(lambda: [check(kv.put_many(call)) for call in calls])
-        times["get_many"] = seconds_of(lambda: [check(kv.get_many(it).values()) for it in keys])
+        times["put_many"] = seconds_of(lambda: [kv.put_many(call) for call in calls])
+        times["get_many"] = seconds_of(lambda: [kv.get_many(it) for it in keys])
         times["backup"] = seconds_of(lambda: kv.admin.backup_to(folder, timeout=60))
     with dynakv.LocalCluster(3, mode="process") as cluster:
         admin, reports = cluster.client().admin, []

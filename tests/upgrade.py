@@ -24,6 +24,7 @@ from types import ModuleType
 
 import dynakv
 
+from tests.batches import outcomes_of
 from tests.releases import features, strong
 
 NAMES = ("n1", "n2", "n3")
@@ -215,7 +216,7 @@ def creates_bucket_or_says_why(client: dynakv.Client, name: str) -> bool:
 
 def missing(client: dynakv.Client | dynakv.Bucket, acked: list[str]) -> int:
     """Count acknowledged writes that reads do not find."""
-    found = client.get_many(acked)
+    found = outcomes_of(client.get_many, acked)
     return sum(isinstance(each, dynakv.DynakvError) or not each.exists for each in found.values())
 
 

@@ -62,8 +62,11 @@ class Cluster:
 
     def put(self, numbers: Iterable[int]) -> int:
         """Put incompressible values; return how many were refused."""
-        results = self.kv.put_many({f"k{number}": os.urandom(VALUE_BYTES) for number in numbers})
-        return sum(isinstance(result, Exception) for result in results)
+        try:
+            self.kv.put_many({f"k{number}": os.urandom(VALUE_BYTES) for number in numbers})
+        except dynakv.BatchError as error:
+            return sum(isinstance(result, Exception) for result in error.results)
+        return 0
 
     def load(self, count: int) -> None:
         for start in range(0, count, BATCH):

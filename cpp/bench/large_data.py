@@ -24,14 +24,6 @@ BATCH = 200
 ROUND_SECONDS = 2
 
 
-def count_good(outcomes: Iterable[object]) -> int:
-    outcomes = list(outcomes)
-    for outcome in outcomes:
-        if isinstance(outcome, Exception):
-            raise outcome
-    return len(outcomes)
-
-
 class Loads:
     """Each public method makes some requests to a filled cluster, and returns their number."""
 
@@ -47,7 +39,7 @@ class Loads:
 
     def _put(self, keys: Iterable[str], **options: Any) -> int:
         items = {key: os.urandom(500).hex().encode() for key in keys}
-        return count_good(self._kv.put_many(items, **options))
+        return len(self._kv.put_many(items, **options))
 
     def get_many(self) -> int:
         return len([each.value for each in self._kv.get_many(self._keys()).values()])
@@ -56,7 +48,7 @@ class Loads:
         return len([self._kv.get(key).value for key in self._keys()])
 
     def scan(self) -> int:
-        return count_good(itertools.islice(self._scanned, BATCH))
+        return len(list(itertools.islice(self._scanned, BATCH)))
 
     def overwrite(self) -> int:
         return self._put(self._keys(), overwrite=True)

@@ -78,9 +78,7 @@ class DynaKV:
         self._async = client.session().bucket("many", timeout=TIMEOUT_S)
 
     def fill(self, puts: list[tuple[bytes, ...]]) -> None:
-        for outcome in self._blocking.put_many(dict(puts)):
-            if isinstance(outcome, Exception):
-                raise outcome
+        self._blocking.put_many(dict(puts))
         self.run("put", iter(puts), IN_FLIGHT)
 
     def run(self, verb: str, requests: Requests, in_flight: int) -> list[float]:

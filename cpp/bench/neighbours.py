@@ -51,7 +51,10 @@ async def _disturb(addresses: list[str], neighbour: Neighbour, seconds: float) -
     async def request(bucket: dynakv.AsyncBucket[bytes]) -> None:
         number = next(numbers)
         if neighbour.kind == "bulk":
-            results = await bucket.put_many({f"{number}.{i}": bytes(100) for i in range(2000)})
+            try:
+                results = await bucket.put_many({f"{number}.{i}": bytes(100) for i in range(2000)})
+            except dynakv.BatchError as error:
+                results = error.results
             outcomes.update(r.code if isinstance(r, dynakv.DynakvError) else "ok" for r in results)
             return
         if neighbour.kind == "write":

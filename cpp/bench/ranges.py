@@ -37,9 +37,7 @@ def repeated(count: int, work: Work) -> Work:
 def fill(keys: dynakv.Bucket[bytes] | dynakv.Collection[bytes], first: int, count: int) -> None:
     for start in range(first, first + count, BATCH):
         numbers = range(start, min(start + BATCH, first + count))
-        for outcome in keys.put_many({sort_key(number): VALUE for number in numbers}, timeout=60):
-            if isinstance(outcome, dynakv.DynakvError):
-                raise outcome
+        keys.put_many({sort_key(number): VALUE for number in numbers}, timeout=60)
 
 
 def measure_requests(kv: dynakv.Client, size: int, rounds: int) -> None:

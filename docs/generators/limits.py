@@ -145,6 +145,8 @@ LIMITS = {
         Limit("Keys that the sessions of a client remember", count, _OPTIONS,
               "ClientOptions::session_context_count_max",
               "Fewer if contexts are long. A put of a forgotten key adds a sibling."),
+        Limit("Reads that a process remembers to keep unknown fields", size,
+              "_values/read_memory.py", "BYTES_MAX", "A put whose read is forgotten reads again."),
         Limit("Keys in a page of a scan", count, "_data/requests.py", "PART"),
         Limit("Items in a page of a range", count, "_data/ranges.py", "PAGE_SIZE_MAX"),
         Limit("Events in an `explain` record", count, "protocol/messages/client/explain.h",

@@ -41,6 +41,7 @@ from dynakv._client.client import Client, Session, connect
 from dynakv._common.exceptions import (
     ArgumentTypeError,
     AuthError,
+    BatchError,
     ClockSkewError,
     ClosedError,
     ConditionFailed,
@@ -122,6 +123,7 @@ __all__ = [
     "AuthError",
     "BackupInfo",
     "BackupStore",
+    "BatchError",
     "Bucket",
     "BucketProperties",
     "BucketStats",

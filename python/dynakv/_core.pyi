@@ -73,7 +73,7 @@ class RangeFields(TypedDict):
     cut: bool
 
 _ExplainedEvent = tuple[int, str, EventKind, str | None, CopyKind | None]
-_Choices = tuple[int, int, int, bool, int, bool]
+_Choices = tuple[int, int, int, bool, int, bool, bool]
 
 class _ExplainFields(TypedDict):
     operation: Literal["get", "put", "delete"]
@@ -296,6 +296,8 @@ class Layout:
 
 @final
 class Got:
+    @property
+    def has_sessions(self) -> bool: ...  # its bucket keeps siblings, or it was never written
     def siblings(self) -> list[SiblingFields]: ...
     def typed(self) -> tuple[str | None, object, int] | None: ...
     def result(self) -> bytes | None: ...  # of the operation of a look_up, in place of the object
@@ -400,6 +402,10 @@ class Client:
         flow: int,
         tag: int,
     ) -> Batch: ...
+    @property
+    def has_layout(self) -> bool: ...
+    def expect_conflict(self, bucket: bytes, conflict: str) -> None: ...
+    def cluster_time_ms(self) -> int: ...
     def remember(self, flow: int, results: Iterable[Got]) -> None: ...
     def put(
         self,

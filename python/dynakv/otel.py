@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sized
 from contextlib import contextmanager
 from typing import Any
 
@@ -54,6 +54,8 @@ def instrument(tracer_provider: trace.TracerProvider | None = None) -> None:
         for cls in getattr(dynakv, kind), getattr(dynakv, f"Async{kind}"):
             for method in methods.split():
                 _wrap(cls, method, _Operation(tracer, prefix + method))
+    for cls in dynakv.Bucket, dynakv.Collection, dynakv.AsyncBucket, dynakv.AsyncCollection:
+        _wrap(cls, "_confirmed_get", _Operation(tracer, "get"))
     _wrap(dynakv.Lock, "__exit__", _Operation(tracer, "lock.release"))
     _wrap(dynakv.AsyncLock, "__aexit__", _Operation(tracer, "lock.release"))
 
@@ -68,8 +70,16 @@ def uninstrument() -> None:
             setattr(cls, method, own)
 
 
+def _note_size(span: trace.Span, results: Sized) -> None:
+    if len(results) != 1:
+        span.set_attribute("db.operation.batch.size", len(results))
+
+
 def _note_error(span: trace.Span, error: Exception) -> None:
     span.set_status(trace.StatusCode.ERROR)
+    if isinstance(error, dynakv.BatchError) and isinstance(error.__cause__, Exception):
+        _note_size(span, error._results)  # reading `results` would affect the session
+        error = error.__cause__
     span.set_attribute("error.type", type(error).__qualname__)
     if isinstance(error, dynakv.DynakvError):
         span.set_attribute("db.response.status_code", error.code)
@@ -123,12 +133,10 @@ class _Operation:
         return results
 
     def _noted(self, span: trace.Span, result: Any) -> Any:
-        """A multi-key operation returns its errors."""
+        """A `put_many` returns the conditions that were not met."""
         if self._name.endswith("_many"):
-            if len(result) != 1:
-                span.set_attribute("db.operation.batch.size", len(result))
-            outcomes = result.values() if isinstance(result, dict) else result
-            if error := next((each for each in outcomes if isinstance(each, Exception)), None):
+            _note_size(span, result)
+            if error := next((each for each in result if isinstance(each, Exception)), None):
                 _note_error(span, error)
         return result
 

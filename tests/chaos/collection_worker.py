@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dynakv
 
+from tests.batches import outcomes_of
 from tests.chaos.workload import (
     BATCH,
     DELETED,
@@ -51,7 +52,7 @@ class CollectionWorker(Worker):
     def _append(self, items: dynakv.Collection[bytes]) -> None:
         numbers = range(len(self.states), len(self.states) + BATCH)
         self.states.extend([IN_DOUBT] * BATCH)
-        outcomes = items.put_many([(key, key) for key in map(self.once_key, numbers)])
+        outcomes = outcomes_of(items.put_many, [(key, key) for key in map(self.once_key, numbers)])
         for number, outcome in zip(numbers, outcomes, strict=True):
             self._note("puts", outcome)
             if isinstance(outcome, dynakv.PutResult):

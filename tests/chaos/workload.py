@@ -20,6 +20,8 @@ from collections import Counter
 
 import dynakv
 
+from tests.batches import outcomes_of
+
 BATCH = 64
 DELETES = 8  # of each round; there is no call that deletes many
 REGISTERS = 128
@@ -109,7 +111,7 @@ class Worker:
             self.counts["sloppy writes"] += 1
 
     def _put(self, items: list[tuple[bytes, bytes]]) -> list[dynakv.PutResult | dynakv.DynakvError]:
-        outcomes = self._kv.put_many(items, timeout=self.timeout)
+        outcomes = outcomes_of(self._kv.put_many, items, timeout=self.timeout)
         now = time.monotonic()
         good = sum(isinstance(outcome, dynakv.PutResult) for outcome in outcomes)
         self.acked_puts_at.append((now, good))
@@ -146,7 +148,9 @@ class Worker:
     def _read_registers(self) -> None:
         chosen = self._draw.sample(range(REGISTERS), BATCH)
         keys = {self.register_key(number): number for number in chosen}
-        for key, outcome in self._kv.get_many(list(keys), timeout=self.timeout).items():
+        for key, outcome in outcomes_of(
+            self._kv.get_many, list(keys), timeout=self.timeout
+        ).items():
             self._note("gets", outcome)
             if isinstance(outcome, dynakv.GetResult):
                 self.check_register(keys[key], outcome, "its session read")
@@ -155,7 +159,9 @@ class Worker:
         count = len(self.states)
         chosen = self._draw.sample(range(max(0, count - RECENT), count), BATCH)
         keys = {self.once_key(number): number for number in chosen}
-        for key, outcome in self._kv.get_many(list(keys), timeout=self.timeout).items():
+        for key, outcome in outcomes_of(
+            self._kv.get_many, list(keys), timeout=self.timeout
+        ).items():
             self._note("gets", outcome)
             if isinstance(outcome, dynakv.GetResult):
                 self.check_once(keys[key], outcome, "its session read")
@@ -217,7 +223,7 @@ class Worker:
         for first in range(0, len(self.states), size):
             numbers = range(first, min(first + size, len(self.states)))
             keys = [self.once_key(number) for number in numbers]
-            found = client.get_many(keys, **options)  # type: ignore[arg-type]
+            found = outcomes_of(client.get_many, keys, **options)
             for number, key in zip(numbers, keys, strict=True):
                 outcome = found[key]
                 if isinstance(outcome, dynakv.DynakvError):
@@ -225,7 +231,7 @@ class Worker:
                 else:
                     self.check_once(number, outcome, "at the end there was", final=True)
         keys = [self.register_key(number) for number in range(REGISTERS)]
-        found = client.get_many(keys, **options)  # type: ignore[arg-type]
+        found = outcomes_of(client.get_many, keys, **options)  # type: ignore[arg-type]
         for number, key in enumerate(keys):
             outcome = found[key]
             if isinstance(outcome, dynakv.DynakvError):

@@ -34,7 +34,7 @@ class Archive:
                 for number, value in zip(numbers, items.values(), strict=True):
                     pipeline.xadd("archive:stream", {"v": value}, id=number)
                 pipeline.execute()
-            assert not any(isinstance(each, Exception) for each in self._bucket.put_many(items))
+            self._bucket.put_many(items)
             size -= 5 * sum(map(len, items.values()))
             self._batch_count += 1
 
@@ -43,7 +43,7 @@ class Archive:
         for batch in range(self._batch_count):
             keys = list(self._items(batch)[1])
             assert self._redis.delete(*keys) == len(keys)
-            assert not any(isinstance(each, Exception) for each in self._bucket.delete_many(keys))
+            self._bucket.delete_many(keys)
 
     def check(self):
         redis = self._redis
@@ -157,8 +157,7 @@ class Neighbour:
             self._files[key] = number
         elif number % 40 == 20:
             lines = {f"line:{number}:{i}": b"x" for i in range(2000)}
-            results = self._bucket.put_many(lines, ttl=3)
-            assert not any(isinstance(each, Exception) for each in results), "a burst failed"
+            self._bucket.put_many(lines, ttl=3)
 
     def check(self):
         for key, number in self._files.items():

@@ -56,6 +56,7 @@ def _open_source(
     on_progress: OnProgress,
     *,
     partial: bool,
+    now_ms: int,
 ) -> Source:
     if not isinstance(backups, (str, os.PathLike, BackupStore, Iterable)):
         raise ArgumentTypeError(f"backups is {backups!r}; use a location or a list of directories")
@@ -64,7 +65,7 @@ def _open_source(
         if len(given) != 1 or is_snapshot(given[0]):
             if name is not None:
                 raise ConfigError("a name selects a cluster backup; snapshots are given by path")
-            return open_snapshots(given, selection, on_progress, partial=partial)
+            return open_snapshots(given, selection, on_progress, partial=partial, now_ms=now_ms)
         backups = BackupStore(given[0])
     return open_backup(backups, name, selection, on_progress, partial=partial)
 
@@ -329,7 +330,8 @@ class BackupAdmin(UserAdmin):
             users=users,
         )
         self._check_admin()
-        source = _open_source(backups, name, selection, report, partial=partial)
+        now_ms = self._connection.native.cluster_time_ms()
+        source = _open_source(backups, name, selection, report, partial=partial, now_ms=now_ms)
         return restore.write(source, selection, target)
 
     def copy_bucket(

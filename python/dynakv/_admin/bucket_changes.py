@@ -17,6 +17,7 @@ from dynakv._common.item_keys import item_keyspace
 from dynakv._common.options import quorum_number
 from dynakv._common.sources import steady_now
 from dynakv._core import Layout
+from dynakv._data.connection import ANY_NODE
 from dynakv._data.requests import BucketProperties
 from dynakv._server.config import BucketChanges, property_texts
 from dynakv._server.status import seen_by_peers
@@ -30,7 +31,6 @@ Steps = Generator[Question, _core.Batch, Result]
 DEFAULTS = b""
 # Members that have a newer layout tell the client of it a moment after they are asked.
 LAYOUT_PATIENCE_S = 10.0
-_ANY_NODE = "0" * 32
 _CONFLICTS = ("siblings", "lww", "crdt", "strong")
 
 
@@ -108,10 +108,14 @@ def create_bucket(
     return layout
 
 
-def check_conflict(latest: Callable[[], Layout], name: str, conflict: str) -> Steps[None]:
-    """Raise unless the bucket has this conflict policy; ask a node if it seems to have another."""
+def check_conflict_name(conflict: object) -> None:
+    """Raise unless it names a conflict policy."""
     if conflict not in _CONFLICTS:
         raise ConfigError(f'conflict is {conflict!r}; use "siblings", "lww", "crdt" or "strong"')
+
+
+def check_conflict(latest: Callable[[], Layout], name: str, conflict: str) -> Steps[None]:
+    """Raise unless the bucket has this conflict policy; ask a node if it seems to have another."""
     bucket = bucket_name(name)
     if latest().properties(bucket)["conflict"] == conflict:
         return
@@ -313,7 +317,7 @@ def responsive_members(latest: Callable[[], Layout]) -> Steps[list[str]]:
 
 def ask_any_node(native: _core.Client, timeout: float, tag: int) -> _core.Batch:
     """Request the status of one node that the client can reach."""
-    return native.status([_ANY_NODE], b"", b"", min(timeout, 1.0), tag)
+    return native.status([ANY_NODE], b"", b"", min(timeout, 1.0), tag)
 
 
 def seen_by_any_node(

@@ -9,7 +9,7 @@ from dynakv._admin.bucket_changes import newest_layout
 from dynakv._admin.tombstones import stored_name
 from dynakv._admin.user_admin import UserAdmin
 from dynakv._common.exceptions import AuthError, ConfigError, DynakvError, ValueTooLarge
-from dynakv._data.requests import Connection
+from dynakv._data.connection import Connection
 from dynakv._server.status import members_near
 from dynakv._values.codecs import bytes_codec
 from dynakv._values.results import GetResult

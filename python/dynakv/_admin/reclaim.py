@@ -17,7 +17,7 @@ from dynakv._common.exceptions import (
 )
 from dynakv._common.reading import readable_size
 from dynakv._core import Member
-from dynakv._data.requests import Connection
+from dynakv._data.connection import Connection
 from dynakv._server.shards import machine_of
 from dynakv._server.status import NodeStatus, node_status
 

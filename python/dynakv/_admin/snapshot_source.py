@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import heapq
 import os
-import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
@@ -169,9 +168,9 @@ def open_snapshots(
     on_progress: OnProgress,
     *,
     partial: bool,
+    now_ms: int,
 ) -> Source:
     """Read all snapshots once, check that the intact ones cover the cluster, and open them."""
-    now_ms = int(time.time() * 1000)
     snapshots: list[_Snapshot] = []
     for path in dict.fromkeys(node_dirs(paths)):
         before = sum(each.replicas.total() for each in snapshots)

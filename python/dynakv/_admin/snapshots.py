@@ -10,7 +10,7 @@ from dynakv import _core
 from dynakv._common.arguments import utf8
 from dynakv._common.exceptions import AuthError, ConfigError, DynakvError, NoNodesAvailable
 from dynakv._core import Member
-from dynakv._data.requests import Connection
+from dynakv._data.connection import Connection
 
 _NAME_BYTES_MAX = 100  # kBackupNameBytesMax in protocol/messages/admin/backup_messages.h
 _PROBE_TIMEOUT_S = 1.0

@@ -15,7 +15,7 @@ from dynakv._admin.users import (
 from dynakv._common.arguments import Seconds, as_seconds
 from dynakv._common.sources import using
 from dynakv._core import Layout
-from dynakv._data.requests import Connection
+from dynakv._data.connection import Connection
 
 
 class UserAdmin:
@@ -26,7 +26,7 @@ class UserAdmin:
 
     def layout(self) -> Layout:
         """Return the client's cached layout, which is refreshed as the client makes requests."""
-        return self._connection.native.layout()
+        return self._connection.layout()
 
     def users(self, *, timeout: Seconds = 1.0) -> dict[str, tuple[Grant, ...]]:
         """Return each user's grants. With no users, any valid certificate has all rights."""

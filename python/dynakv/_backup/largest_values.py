@@ -12,7 +12,7 @@ from dynakv._common.arguments import VALUE_BYTES_MAX
 from dynakv._common.exceptions import ConditionFailed
 from dynakv._common.expiry import Expiry
 from dynakv._common.options import RequestOptions
-from dynakv._data.requests import IF_CONTEXT, PLAIN
+from dynakv._data.conditions import IF_CONTEXT, PLAIN
 
 
 def is_too_large(merge: Record) -> bool:

@@ -9,7 +9,8 @@ from dynakv import _core
 from dynakv._backup.format import Record
 from dynakv._common.exceptions import ConditionFailed, DynakvError, StaleError
 from dynakv._common.options import Quorum, RequestOptions, quorum_number
-from dynakv._data.requests import PART, Connection
+from dynakv._data.connection import Connection
+from dynakv._data.requests import PART
 from dynakv._data.strong_requests import Request, Target
 
 Item = TypeVar("Item")

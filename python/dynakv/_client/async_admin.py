@@ -49,8 +49,9 @@ from dynakv._client.cancellable import run_cancellable
 from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
 from dynakv._common.exceptions import DynakvError
 from dynakv._core import Layout
+from dynakv._data.connection import Connection
 from dynakv._data.loop import Wakeup
-from dynakv._data.requests import BucketProperties, Connection
+from dynakv._data.requests import BucketProperties
 from dynakv._server.config import BucketChanges
 from dynakv._server.status import NodeStatus, Placement, members_near, node_statuses, placement
 
@@ -73,6 +74,7 @@ class AsyncAdmin:
 
     async def status(self, *, timeout: Seconds = 1.0) -> list[NodeStatus]:
         """Return the status of every member; see `Admin.status`."""
+        await self._first_contact()
         return Statuses(await self._ask(self.layout().members, timeout))
 
     def layout(self) -> Layout:
@@ -418,7 +420,12 @@ class AsyncAdmin:
     ) -> Layout:
         return await self._run(change_bucket(self.layout, name, properties, is_new=False), timeout)
 
+    async def _first_contact(self) -> None:
+        connection, wakeup = self._client._connection, self._client._wakeup
+        await wakeup.result_of(connection.first_contact(connection.timeout, wakeup.next_tag))
+
     async def _run(self, steps: Steps[Result], timeout: Seconds) -> Result:
+        await self._first_contact()
         wakeup = self._client._wakeup
         limit = as_seconds("timeout", timeout)
         try:

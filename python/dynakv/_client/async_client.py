@@ -9,11 +9,11 @@ from types import TracebackType
 from typing import Any, Never, Self, TypeVar, Unpack, overload
 
 from dynakv._client.async_admin import AsyncAdmin
-from dynakv._client.client import Client, Conflict, expect_conflict
+from dynakv._client.client import Client, Conflict, set_up_bucket
 from dynakv._client.connecting import connecting
 from dynakv._client.opening import Terms, checked_terms, open_connection
 from dynakv._client.simulated import running_connector
-from dynakv._common.arguments import Seconds, bucket_name
+from dynakv._common.arguments import Seconds
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._common.lifecycle import close_at_exit
 from dynakv._common.options import OptionArguments, RequestOptions, RetryPolicy
@@ -83,10 +83,8 @@ class AsyncClient(AsyncBucket[bytes]):
         """
         bucket: AsyncBucket[Any] = AsyncBucket()
         bucket._become(self, as_codec(codec))
-        bucket._name = bucket_name(name)
-        bucket._resolver = resolver or self._resolver
         bucket._options = self._merged(options)
-        expect_conflict(self._connection, name, conflict)
+        set_up_bucket(bucket, name, conflict, resolver)
         bucket._wakeup = self._wakeup
         return bucket
 
@@ -127,7 +125,7 @@ class AsyncClient(AsyncBucket[bytes]):
 
     @property
     def layout(self) -> Layout:
-        """The latest layout known to this client."""
+        """The latest layout known to this client. Raises `NoNodesAvailable` if it has none yet."""
         return self._connection.native.layout()
 
     @property
@@ -156,8 +154,7 @@ class AsyncClient(AsyncBucket[bytes]):
         await self.aclose()
 
     def __repr__(self) -> str:
-        state = "closed" if self.closed else f"{len(self.layout.members)} members"
-        return f"<{type(self).__name__} {state}>"
+        return f"<{type(self).__name__} {self._connection.state()}>"
 
 
 class AsyncSession(AsyncClient):
@@ -192,6 +189,7 @@ async def connect_async(
     prefer: str | None = None,
     tls: str | os.PathLike[str] | None = None,
     auth: tuple[str, str] | None = None,
+    wait: bool = True,
     **defaults: Unpack[OptionArguments],
 ) -> AsyncClient:
     """Connect to a cluster with asyncio; see `connect`.
@@ -224,6 +222,7 @@ async def connect_async(
         prefer=prefer,
         tls=tls,
         auth=auth,
+        wait=wait,
         defaults=defaults,
     )
     if connector := running_connector():

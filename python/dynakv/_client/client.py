@@ -9,16 +9,17 @@ from typing import Any, Literal, Never, Self, TypeVar, Unpack, overload
 
 from dynakv import _core
 from dynakv._admin.admin import Admin
-from dynakv._admin.bucket_changes import check_conflict
+from dynakv._admin.bucket_changes import check_conflict, check_conflict_name
 from dynakv._client.opening import checked_terms, open_connection
 from dynakv._client.simulated import running_connector
 from dynakv._common.arguments import Seconds, bucket_name
 from dynakv._common.exceptions import ArgumentTypeError
+from dynakv._common.item_keys import item_keyspace
 from dynakv._common.lifecycle import close_at_exit
 from dynakv._common.options import DEFAULT_TIMEOUT, OptionArguments, RequestOptions, RetryPolicy
 from dynakv._data.bucket import Bucket
 from dynakv._data.flows import Flow
-from dynakv._data.requests import PART, Connection, all_buckets
+from dynakv._data.requests import PART, BucketBase, all_buckets
 from dynakv._values.classes import ClassLike, as_codec
 from dynakv._values.codecs import Codec, bytes_codec
 from dynakv._values.results import Resolver
@@ -39,13 +40,27 @@ class ConnectArguments(OptionArguments, total=False):
     prefer: str | None
     tls: str | os.PathLike[str] | None
     auth: tuple[str, str] | None
+    wait: bool
 
 
-def expect_conflict(connection: Connection, name: str, conflict: Conflict | None) -> None:
-    """Raise unless the bucket has this conflict policy; see `Client.bucket`."""
-    if conflict is not None:
-        admin = Admin(connection)
-        admin._run(check_conflict(admin.layout, name, conflict), DEFAULT_TIMEOUT)
+def set_up_bucket(
+    bucket: BucketBase[Any], name: str, conflict: Conflict | None, resolver: Resolver[Any] | None
+) -> None:
+    """Make a copy of a client the handle on a bucket; see `Client.bucket`."""
+    connection = bucket._connection
+    bucket._name = bucket_name(name)
+    bucket._resolver = resolver or bucket._resolver
+    if bucket._keeps_fields:
+        connection.record_keyspaces.update((bucket._name, item_keyspace(bucket._name)))
+    if conflict is None:
+        return
+    check_conflict_name(conflict)
+    admin = Admin(connection)
+    if not connection.native.has_layout:
+        connection.native.expect_conflict(bucket._name, conflict)
+    bucket._check_with_layout(
+        lambda: admin._run(check_conflict(admin.layout, name, conflict), DEFAULT_TIMEOUT)
+    )
 
 
 class Client(Bucket[bytes]):
@@ -126,10 +141,8 @@ class Client(Bucket[bytes]):
         """
         bucket: Bucket[Any] = Bucket()
         bucket._become(self, as_codec(codec))
-        bucket._name = bucket_name(name)
-        bucket._resolver = resolver or self._resolver
         bucket._options = self._merged(options)
-        expect_conflict(self._connection, name, conflict)
+        set_up_bucket(bucket, name, conflict, resolver)
         return bucket
 
     def with_options(self, **options: Unpack[OptionArguments]) -> Self:
@@ -188,7 +201,7 @@ class Client(Bucket[bytes]):
     @property
     def layout(self) -> _core.Layout:
         """The latest layout known to this client."""
-        return self._connection.native.layout()
+        return self._connection.layout()
 
     @property
     def closed(self) -> bool:
@@ -215,8 +228,7 @@ class Client(Bucket[bytes]):
         self.close()
 
     def __repr__(self) -> str:
-        state = "closed" if self.closed else f"{len(self.layout.members)} members"
-        return f"<{type(self).__name__} {state}>"
+        return f"<{type(self).__name__} {self._connection.state()}>"
 
 
 class Session(Client):
@@ -245,6 +257,7 @@ def connect(
     prefer: str | None = None,
     tls: str | os.PathLike[str] | None = None,
     auth: tuple[str, str] | None = None,
+    wait: bool = True,
     **defaults: Unpack[OptionArguments],
 ) -> Client:
     """Connect to a cluster; inside `Simulation.run`, to the simulated one.
@@ -278,6 +291,10 @@ def connect(
     auth : tuple of (str, str), optional
         A user name and a password from `Admin.new_password`. A URL can have them instead:
         "dynakv://user:password@host".
+    wait : bool
+        If False, return at once and connect in the background, so that an application can start
+        while the cluster is down. Each request waits for a node until its timeout. `prefer` and a
+        bucket's ``conflict`` are then checked by the first requests.
     **defaults
         Fields of `RequestOptions`, such as ``timeout=2``. They override `options`, and those in a
         URL override both.
@@ -292,6 +309,8 @@ def connect(
         If an argument is invalid.
     NoNodesAvailable
         If no contact point responds. The message gives the reason for each.
+    AuthError
+        If the cluster refuses the password or the certificate.
 
     Examples
     --------
@@ -310,6 +329,7 @@ def connect(
         prefer=prefer,
         tls=tls,
         auth=auth,
+        wait=wait,
         defaults=defaults,
     )
     if connector := running_connector():

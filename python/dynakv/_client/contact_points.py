@@ -8,8 +8,7 @@ from typing import Any
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from dynakv._common.arguments import ADDRESS_BYTES_MAX, utf8
-from dynakv._common.exceptions import ArgumentTypeError, ConfigError, UsageWarning
-from dynakv._common.log import warn
+from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._common.options import DEFAULT_PORT, RequestOptions
 
 _SCHEME = "dynakv://"
@@ -47,9 +46,10 @@ def parse_contact_points(
             contact_points, options = _parse_url(contact_points, options)
         contact_points = contact_points.split(",")
     contact_points = list(contact_points)
-    if any("@" in str(point) or "?" in str(point) for point in contact_points):
+    if any(mark in str(point) for point in contact_points for mark in "@?/"):
         raise ConfigError(
-            'a contact point must be "host:port"; credentials and options belong in a single URL, '
+            'a contact point must be "host:port", without a path; credentials and options belong '
+            "in a single URL, "
             'such as "dynakv://USER:PASSWORD@HOST1,HOST2?timeout=2"'
         )
     addresses = []
@@ -81,11 +81,10 @@ _FLAGS = {"true": True, "1": True, "false": False, "0": False}
 
 def _parse_url(url: str, options: RequestOptions) -> tuple[str, RequestOptions]:
     parts = urlsplit(url)
-    if parts.path.strip("/"):
-        warn(
-            "the path of a dynakv:// URL is ignored, so all paths share the same data; remove it, "
-            "and separate data with client.bucket(name)",
-            UsageWarning,
+    if parts.path.strip("/") or parts.fragment:
+        raise ConfigError(
+            "a dynakv:// URL cannot have a path or a fragment, because a cluster has no separate "
+            "databases; remove it, and separate data with client.bucket(name)"
         )
     changes: dict[str, Any] = {}
     for name, value in parse_qsl(parts.query, keep_blank_values=True):

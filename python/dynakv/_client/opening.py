@@ -24,8 +24,9 @@ from dynakv._common.options import (
     native_attempts,
 )
 from dynakv._common.paths import absolute_path
+from dynakv._data.connection import Connection
 from dynakv._data.flows import ImplicitFlows, no_flow
-from dynakv._data.requests import BucketBase, Connection
+from dynakv._data.requests import BucketBase
 from dynakv._data.waiting import run_blocking
 from dynakv._values.codecs import bytes_codec
 from dynakv._values.results import Resolver
@@ -46,6 +47,7 @@ class Terms:
     max_in_flight: int = WINDOW
     prefer: str | None = None
     credentials: tuple[bytes, bytes, bytes] = field(default=(b"", b"", b""), repr=False)
+    waits: bool = True
 
     @property
     def window(self) -> int:
@@ -68,6 +70,8 @@ class Terms:
         client._resolver = self.resolver
         client._options = self.options
         client._flow = ImplicitFlows(connection.new_flow).current if self.sessions else no_flow
+        if not self.waits:
+            client._check_with_layout(lambda: self.check_preference(connection.native.layout()))
 
 
 def checked_terms(
@@ -82,6 +86,7 @@ def checked_terms(
     prefer: str | None,
     tls: str | os.PathLike[str] | None,
     auth: tuple[str, str] | None,
+    wait: bool,
     defaults: OptionArguments,
 ) -> Terms:
     """Return the arguments of `connect`, or raise `ConfigError`."""
@@ -100,15 +105,26 @@ def checked_terms(
     if prefer is not None and not isinstance(prefer, str):
         raise ArgumentTypeError(f'prefer is {prefer!r}; use the name of a member, such as "n2"')
     utf8("prefer", prefer or "")
+    if not isinstance(wait, bool):
+        raise ArgumentTypeError(f"wait is {wait!r}; use True or False")
     directory = b"" if tls is None else os.fsencode(absolute_path("tls", tls))
     credentials = directory, *login_of(login or auth)
     return Terms(
-        addresses, chosen, retry, resolver, sessions, patience, max_in_flight, prefer, credentials
+        addresses,
+        chosen,
+        retry,
+        resolver,
+        sessions,
+        patience,
+        max_in_flight,
+        prefer,
+        credentials,
+        wait,
     )
 
 
 def open_connection(terms: Terms) -> Connection:
-    """Connect to real nodes; this blocks."""
+    """Connect to real nodes; this blocks unless `wait` was False."""
     retry = terms.retry or RetryPolicy()
     timeout = terms.options.timeout_s or DEFAULT_TIMEOUT
     fill_standard_streams()
@@ -118,14 +134,15 @@ def open_connection(terms: Terms) -> Connection:
         timeout,
         (native_attempts(retry.attempts), retry.pause_s),
         terms.max_in_flight,
-        terms.connect_timeout,
+        terms.connect_timeout if terms.waits else 0,
         terms.prefer or "",
         terms.credentials,
     )
     native = run_blocking(connect)
     log_events(native.take_events())
     try:
-        terms.check_preference(native.layout())
+        if terms.waits:
+            terms.check_preference(native.layout())
     except ConfigError:
         native.close()
         raise

@@ -12,6 +12,7 @@
      ├ QuorumError: op, required, received, acked, alive, explain
      │  ├ QuorumUnavailable          never in doubt
      │  └ QuorumTimeout              in doubt for writes
+     ├ BatchError: results           some items of a multi-key operation failed
      ├ NotFound(KeyError)
      ├ SiblingsError: result
      ├ ConditionFailed: result
@@ -38,7 +39,7 @@ A write that fails *in doubt* may have been applied, or may be later. Other fail
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from dynakv._common.explain import Explain
@@ -53,8 +54,6 @@ class SiblingsWarning(UserWarning):
     `Bucket.put` issues it when a key has reached a quarter of ``sibling_count_max`` siblings (25 by
     default). `Bucket.put_many` issues it when items became siblings of values that the session had
     not read. Write with the context of a read, or use `Bucket.update` or ``overwrite=True``.
-
-    In an implicit session, `Bucket.delete` and `Bucket.delete_many` issue it if a value survived.
     """
 
 
@@ -260,6 +259,38 @@ class QuorumTimeout(QuorumError):
     code = "quorum_timeout"
 
 
+class BatchError(DynakvError):
+    """Some items of a `Bucket.get_many`, `Bucket.put_many` or `Bucket.delete_many` failed.
+
+    Every item was tried, and the first error is the ``__cause__``. `in_doubt` is true if any write
+    was or may have been applied. Repeat the items whose entry in `results` is a retryable error.
+
+    Attributes
+    ----------
+    results : list or KeyDict
+        What the call would have returned, with an error in place of each result that is missing.
+        The session counts the values of a `Bucket.get_many` as seen once this attribute is read.
+    """
+
+    code = "batch_failed"
+
+    def __init__(self, message: str = "", *, results: Any = None, **fields: Any) -> None:
+        super().__init__(message, **fields)
+        self._results = results
+        self._on_read: Callable[[], None] | None = None
+
+    @property
+    def results(self) -> Any:
+        on_read, self._on_read = self._on_read, None
+        if on_read is not None:
+            on_read()
+        return self._results
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        state = self.__dict__ | {"_on_read": None, "__cause__": self.__cause__}
+        return _rebuild, (type(self), self.message), state
+
+
 class NotFound(DynakvError, KeyError):
     """The key has no value: it was never written, was deleted, or has expired.
 
@@ -295,9 +326,11 @@ class SiblingsError(_WithResult):
 class ConditionFailed(_WithResult):
     """The condition of a put or delete, ``if_absent`` or ``if_context``, was not met.
 
+    In a ``crdt`` or ``strong`` bucket, ``context=`` is such a condition.
     `Bucket.update` and `Collection.transact` also raise it if every attempt conflicted with another
     writer, and `Bucket.delete` if its context does not record how much of a counter to remove.
-    Nothing was written. Read the current value and decide whether to write again.
+    Nothing was written. Read the current value and decide whether to write again. With `in_doubt`,
+    a delete has removed the values that were read, and a newer one remains; delete again.
 
     Attributes
     ----------

@@ -26,6 +26,10 @@ def log_events(events: list[tuple[bool, bytes, int, int]]) -> None:
         _logger.handle(record)
 
 
+def log_warning(text: str) -> None:
+    _logger.warning("%s", printable(text))
+
+
 def warn(message: str, category: type[Warning]) -> None:
     """Issue a warning at the line that called into this package."""
     level, frame = 1, inspect.currentframe()

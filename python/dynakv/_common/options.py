@@ -79,6 +79,7 @@ class RequestOptions:
     read_repair: ReadRepair | None = None
     explain: bool = False
     _accepts_one_owner = True
+    _confirms_absence = False
 
     def __post_init__(self) -> None:
         quorum_number("r", self.r)
@@ -97,20 +98,28 @@ class RequestOptions:
         return quorum_number("r", self.r)
 
     @cached_property
-    def read_choices(self) -> tuple[int, int, int, bool, int, bool]:
+    def read_choices(self) -> _core._Choices:
         """The options of a get in native form."""
         mode, repair = _MODES[self.sloppy], _REPAIRS[self.read_repair]
-        return self._r_number, mode, repair, bool(self.explain), 0, self._accepts_one_owner
+        owners = self._accepts_one_owner, self._confirms_absence
+        return self._r_number, mode, repair, bool(self.explain), 0, *owners
 
     @cached_property
-    def write_choices(self) -> tuple[int, int, int, bool, int, bool]:
+    def write_choices(self) -> _core._Choices:
         """The options of a put or delete in native form."""
         w, mode = quorum_number("w", self.w), _MODES[self.sloppy]
-        return w, mode, 0, bool(self.explain), self._r_number, self._accepts_one_owner
+        return w, mode, 0, bool(self.explain), self._r_number, self._accepts_one_owner, False
 
     @cached_property
     def _of_owners(self) -> RequestOptions:
-        return _OwnerOptions(**{name: getattr(self, name) for name in self.__dataclass_fields__})
+        return self._as(_OwnerOptions)
+
+    @cached_property
+    def _confirming(self) -> RequestOptions:
+        return self._as(_ConfirmingOptions)
+
+    def _as(self, kind: type[RequestOptions]) -> RequestOptions:
+        return kind(**{name: getattr(self, name) for name in self.__dataclass_fields__})
 
     def merged(self, changes: OptionArguments) -> RequestOptions:
         """Return a copy of these options with `changes` applied.
@@ -143,6 +152,12 @@ class _OwnerOptions(RequestOptions):
     """For reads that must not miss a key: a fallback without it never counts towards R."""
 
     _accepts_one_owner = False
+
+
+class _ConfirmingOptions(RequestOptions):
+    """For reads whose result cannot show that it is sloppy: only R owners can report no value."""
+
+    _confirms_absence = True
 
 
 class DefaultCount(int):

@@ -9,42 +9,31 @@ from collections.abc import (
     Callable,
     Iterable,
     Mapping,
-    Sequence,
 )
-from contextlib import closing
 from datetime import datetime
 from functools import partial
 from typing import Any, Never, Self, TypeVar, Unpack, overload
 
 from dynakv import _core
-from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
-from dynakv._common.exceptions import DynakvError
+from dynakv._common.arguments import Key, Seconds, encode_key
+from dynakv._common.exceptions import ConditionFailed, DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Context
+from dynakv._data import many
 from dynakv._data.async_results import AsyncResults, Steps
 from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
+from dynakv._data.conditions import context_and_condition, precondition
 from dynakv._data.flows import of_caller
 from dynakv._data.guesses import refuse_default, refuse_value
+from dynakv._data.kept_fields import kept_value
 from dynakv._data.locks import AsyncLock
 from dynakv._data.loop import Wakeup
-from dynakv._data.many import Items, Keys, deleted, start_deletes
 from dynakv._data.ranges import CollectionBase, Range, partition_keys
-from dynakv._data.requests import (
-    ATTEMPTS,
-    OVERWRITE,
-    PART,
-    PLAIN,
-    STRONG_ATTEMPTS,
-    BucketBase,
-    Item,
-    Scan,
-    context_and_condition,
-    precondition,
-)
+from dynakv._data.requests import ATTEMPTS, PART, STRONG_ATTEMPTS, BucketBase, Scan
 from dynakv._data.transactions import AsyncTransaction, transact_async
 from dynakv._data.update import Update, UpdateTtl
-from dynakv._data.watch import Watch
+from dynakv._data.watch import AsyncChanges, Watch
 from dynakv._values.codecs import Codec
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult, Resolver
@@ -86,7 +75,14 @@ class AsyncKeyOperations(BucketBase[V]):
         encoded = encode_key(key)
         batch = self._start_get((encoded,), merged, self._wakeup.next_tag())
         await self._wakeup.finished(batch)
-        return self._got(encoded, batch.take_get())
+        return self._seen(encoded, batch)
+
+    async def _confirmed_get(self, key: Key, **options: Unpack[OptionArguments]) -> GetResult[V]:
+        merged = self._merged(options)._confirming
+        encoded = encode_key(key)
+        batch = self._start_get((encoded,), merged, self._wakeup.next_tag())
+        await self._wakeup.finished(batch)
+        return self._seen(encoded, batch)
 
     @overload
     async def get_value(
@@ -116,7 +112,7 @@ class AsyncKeyOperations(BucketBase[V]):
         **options: Unpack[OptionArguments],
     ) -> V | D | None:
         """Return a key's value, or `default` if it has none; see `Bucket.get_value`."""
-        found = await self.get(key, **options)
+        found = await self._confirmed_get(key, **options)
         return found.resolve(resolver).value if found.exists else default
 
     @of_caller
@@ -139,10 +135,14 @@ class AsyncKeyOperations(BucketBase[V]):
         )
         encoded = encode_key(key)
         items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
-        tag = self._wakeup.next_tag()
-        batch = self._start_put(items, self._merged(options), tag, context, condition, expiry)
-        await self._wakeup.finished(batch)
-        return self._wrote(encoded, batch)
+        wakeup, merged, kept = self._wakeup, self._merged(options), None
+        if self._keeps_fields:
+            keeping = kept_value(self, items[0], (context, condition), merged, wakeup.next_tag)
+            kept = await wakeup.result_of(keeping)
+            items = items if kept is None else ((encoded, kept),)
+        batch = self._start_put(items, merged, wakeup.next_tag(), context, condition, expiry)
+        await wakeup.finished(batch)
+        return self._wrote(items[0], batch, has_kept=kept is not None)
 
     @of_caller
     async def delete(
@@ -161,7 +161,7 @@ class AsyncKeyOperations(BucketBase[V]):
         tag = self._wakeup.next_tag()
         batch = self._start_delete(encoded, self._merged(options), tag, context, condition)
         await self._wakeup.finished(batch)
-        return self._deleted(encoded, batch, condition)
+        return self._deleted(encoded, batch)
 
     @of_caller
     async def update(
@@ -194,7 +194,8 @@ class AsyncKeyOperations(BucketBase[V]):
         while True:
             if not update.take(partial(update.got, await finished(update.start_read(tag())))):
                 continue
-            await update.apply_async(fn)
+            if not await update.apply_async(fn):
+                return update.found
             try:
                 return update.result(update.wrote(await finished(update.start_write(tag()))))
             except DynakvError as error:
@@ -235,40 +236,21 @@ class AsyncKeyOperations(BucketBase[V]):
     ) -> AsyncGenerator[GetResult[V], None]:
         """Yield each new state of a key, with ``async for``; see `Bucket.watch`.
 
-        The watch continues after a timeout or cancellation of ``anext``.
+        The watch continues after a timeout or cancellation of ``anext``. Its ``aclose`` ends the
+        iteration, also in another task that is waiting.
         """
-        watch = Watch(self, key, as_seconds("every", every))
-        steps = self._in_current_flow()._changes(watch, encode_key(key), options)
-        return AsyncResults(self._wakeup, steps, on_cancel=watch.unregister)
-
-    def _changes(self, watch: Watch, key: bytes, options: OptionArguments) -> Steps[GetResult[V]]:
-        with watch:
-            while True:
-                batch = self._start_peek((key,), self._merged(options), self._wakeup.next_tag())
-                yield batch
-                found = self._got(key, batch.take_get())
-                self._hand_over((found,))
-                if watch.is_new(found):
-                    yield found
-                yield watch.start_wait(found, self._wakeup.next_tag())
+        watch = Watch(self._in_current_flow(), key, every, self._merged(options))
+        return AsyncChanges(watch, self._wakeup)
 
     @of_caller
     async def get_many(
         self, keys: Iterable[Key], **options: Unpack[OptionArguments]
-    ) -> KeyDict[GetResult[V] | DynakvError]:
-        """Read multiple keys, returning a result or an error for each; see `Bucket.get_many`."""
-        merged = self._merged(options)
-        asked: Keys[GetResult[V]] = Keys(keys)
-        timeout = self._time(merged)
-        results: dict[bytes, GetResult[V] | DynakvError] = {}
-
-        def start(part: Sequence[bytes]) -> _core.Batch:
-            return self._start_peek(part, merged, self._wakeup.next_tag(), timeout)
-
-        async for part, batch in self._in_parts(asked.good, start):
-            results.update(self._got_many(part, batch))
-        self._hand_over(results.values())
-        return asked.outcomes(results)
+    ) -> KeyDict[GetResult[V]]:
+        """Read multiple keys; see `Bucket.get_many`."""
+        wakeup = self._wakeup
+        return await wakeup.result_of(
+            many.get_many(self, keys, self._merged(options), wakeup.next_tag)
+        )
 
     @of_caller
     async def put_many(
@@ -280,42 +262,22 @@ class AsyncKeyOperations(BucketBase[V]):
         ttl: Seconds | None = None,
         expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
-    ) -> list[PutResult | DynakvError]:
+    ) -> list[PutResult | ConditionFailed]:
         """Write multiple values, not atomically; see `Bucket.put_many`."""
         condition = precondition(None, overwrite=overwrite, if_absent=if_absent, if_context=False)
-        merged = self._merged(options)
-        expiry = expiry_of(ttl, expires_at)
-        given = Items(items, self._codec, if_absent=if_absent)
-        timeout = self._time(merged)
-        results: list[PutResult | DynakvError] = []
-
-        def start(part: Sequence[tuple[bytes, bytes]]) -> _core.Batch:
-            tag = self._wakeup.next_tag()
-            return self._start_put(part, merged, tag, None, condition, expiry, timeout)
-
-        async for part, batch in self._in_parts(given.good, start):
-            results.extend(self._wrote_many(part, batch))
-        self._warn_of_siblings(condition, results)
-        return given.outcomes(results)
+        terms = many.PutTerms(condition, expiry_of(ttl, expires_at), self._merged(options))
+        return await self._wakeup.result_of(
+            many.put_many(self, items, terms, self._wakeup.next_tag)
+        )
 
     @of_caller
     async def delete_many(
         self, keys: Iterable[Key], *, overwrite: bool = False, **options: Unpack[OptionArguments]
-    ) -> KeyDict[PutResult | DynakvError]:
+    ) -> KeyDict[PutResult]:
         """Delete multiple keys, not atomically; see `Bucket.delete_many`."""
-        merged = self._merged(options)
-        condition = self._delete_condition(None, OVERWRITE if overwrite else PLAIN)
-        asked: Keys[PutResult] = Keys(keys)
-        timeout = self._time(merged)
-        results: dict[bytes, PutResult | DynakvError] = {}
-
-        def start(part: Sequence[bytes]) -> _core.Batch:
-            return start_deletes(self, part, merged, timeout, self._wakeup.next_tag(), condition)
-
-        async for part, batch in self._in_parts(asked.good, start):
-            results.update(deleted(part, batch))
-        self._warn_of_survivors(condition, results.values())
-        return asked.outcomes(results)
+        merged, wakeup = self._merged(options), self._wakeup
+        deleting = many.delete_many(self, keys, merged, wakeup.next_tag, overwrite=overwrite)
+        return await wakeup.result_of(deleting)
 
     def scan(
         self,
@@ -343,15 +305,6 @@ class AsyncKeyOperations(BucketBase[V]):
                 yield from self._existing(scan, keys, values)
             if not place:
                 return
-
-    async def _in_parts(
-        self, items: Sequence[Item], start: Callable[[Sequence[Item]], _core.Batch]
-    ) -> AsyncIterator[tuple[Sequence[Item], _core.Batch]]:
-        """Yield each part when it has ended."""
-        with closing(self._started_parts(items, start)) as parts:
-            for part, batch in parts:
-                await self._wakeup.finished(batch)
-                yield part, batch
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r}>"

@@ -10,13 +10,11 @@ from dynakv._common.arguments import Key, Seconds
 from dynakv._common.item_keys import KeyName, item_keyspace
 from dynakv._common.options import OptionArguments
 from dynakv._core import Batch, Got
+from dynakv._data.connection import no_tag
 from dynakv._data.key_operations import KeyOperations
 from dynakv._data.locks import Lock
 from dynakv._data.ranges import CollectionBase, Range, may_have_items, partition_keys
-from dynakv._data.requests import (
-    PART,
-    STRONG_ATTEMPTS,
-)
+from dynakv._data.requests import PART, STRONG_ATTEMPTS
 from dynakv._data.transactions import Transaction, transact
 from dynakv._values.results import GetResult
 
@@ -59,7 +57,7 @@ class Bucket(KeyOperations[V]):
 
         Like `scan`, this is not a snapshot and visits the whole cluster.
         """
-        return _waited(partition_keys(self, self._merged(options), _no_tag))
+        return _waited(partition_keys(self, self._merged(options), no_tag))
 
     def lock(
         self,
@@ -115,7 +113,7 @@ class Bucket(KeyOperations[V]):
             return
         # Only the proposer of a strong collection is sure to have all its items.
         _, first, sort_key = KeyName.from_stored(item_keyspace(self._name), after or b"")
-        others = _waited(partition_keys(self, self._options, _no_tag, first or None))
+        others = _waited(partition_keys(self, self._options, no_tag, first or None))
         for name in itertools.chain([first] if first else [], others):
             collection = self.collection(name)
             for found in collection.range(after=sort_key if name == first else None):
@@ -155,7 +153,7 @@ class Collection(CollectionBase[V], KeyOperations[V]):
         prefix : str or bytes
             Return only sort keys with this prefix.
         after : str or bytes, optional
-            Resume after this sort key, in the direction of the read.
+            Resume after this sort key, in the direction of the read. An empty key is the beginning.
         reverse : bool
             Begin with the greatest sort key.
         limit : int, optional
@@ -177,7 +175,7 @@ class Collection(CollectionBase[V], KeyOperations[V]):
         """
         wanted = Range(reverse=reverse, limit=limit, page_size=page_size)
         wanted = wanted.within(start, stop, prefix, after)
-        return _waited(self._items(wanted, self._merged(options), _no_tag))
+        return _waited(self._items(wanted, self._merged(options), no_tag))
 
     def transact(
         self,
@@ -229,8 +227,9 @@ class Collection(CollectionBase[V], KeyOperations[V]):
     ) -> int:
         """Delete the items that `range` finds, and return their number; without bounds, all.
 
-        Only the values that were read are deleted, so a concurrent put survives. The deletion is
-        not atomic. After an error, it is safe to repeat.
+        Only the values that were read are deleted, so a concurrent put survives; in a ``strong``
+        bucket, a changed item is skipped. The deletion is not atomic. After an error, it is safe to
+        repeat.
 
         Examples
         --------
@@ -240,7 +239,7 @@ class Collection(CollectionBase[V], KeyOperations[V]):
         1
         """
         wanted = Range().within(start, stop, prefix)
-        return max(_waited(self._deletions(wanted, self._merged(options), _no_tag)), default=0)
+        return max(_waited(self._deletions(wanted, self._merged(options), no_tag)), default=0)
 
     def scan(
         self,
@@ -253,11 +252,7 @@ class Collection(CollectionBase[V], KeyOperations[V]):
     ) -> Iterator[GetResult[V]]:
         """Iterate over the items in ascending order, with the arguments of `Bucket.scan`."""
         wanted = Range(page_size=page_size).within(prefix=prefix, after=after)
-        return _waited(self._items(wanted, self._merged(options), _no_tag, siblings=siblings))
-
-
-def _no_tag() -> int:
-    return 0
+        return _waited(self._items(wanted, self._merged(options), no_tag, siblings=siblings))
 
 
 def _waited(steps: Iterator[Batch | D]) -> Iterator[D]:

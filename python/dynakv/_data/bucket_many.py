@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import closing
+from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
 from itertools import islice
 from typing import TypeVar, Unpack
 
-from dynakv import _core
 from dynakv._common.arguments import Key, Seconds, encode_key
-from dynakv._common.exceptions import DynakvError
+from dynakv._common.exceptions import ConditionFailed
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
-from dynakv._data.many import Items, Keys, deleted, start_deletes
-from dynakv._data.requests import OVERWRITE, PART, PLAIN, BucketBase, Item, Scan, precondition
+from dynakv._data import many
+from dynakv._data.conditions import precondition
+from dynakv._data.connection import no_tag
+from dynakv._data.requests import PART, BucketBase, Scan
+from dynakv._data.strong_requests import waited
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult
 
@@ -26,13 +27,18 @@ class BucketMany(BucketBase[V]):
 
     def get_many(
         self, keys: Iterable[Key], **options: Unpack[OptionArguments]
-    ) -> KeyDict[GetResult[V] | DynakvError]:
+    ) -> KeyDict[GetResult[V]]:
         """Read multiple keys.
 
         Returns
         -------
         KeyDict
-            Maps each key to its result or its error. Its keys are bytes, and a str finds them too.
+            Maps each key to its result. Its keys are bytes, and a str finds them too.
+
+        Raises
+        ------
+        BatchError
+            If any read failed. It has the other results.
 
         Examples
         --------
@@ -41,16 +47,7 @@ class BucketMany(BucketBase[V]):
         >>> kv.get_many(["missing"])["missing"].exists
         False
         """
-        merged = self._merged(options)
-        asked: Keys[GetResult[V]] = Keys(keys)
-        timeout = self._time(merged)
-        results: dict[bytes, GetResult[V] | DynakvError] = {}
-        for part, batch in self._in_parts(
-            asked.good, lambda part: self._start_peek(part, merged, 0, timeout)
-        ):
-            results.update(self._got_many(part, batch))
-        self._hand_over(results.values())
-        return asked.outcomes(results)
+        return waited(many.get_many(self, keys, self._merged(options), no_tag))
 
     def put_many(
         self,
@@ -61,7 +58,7 @@ class BucketMany(BucketBase[V]):
         ttl: Seconds | None = None,
         expires_at: datetime | None = None,
         **options: Unpack[OptionArguments],
-    ) -> list[PutResult | DynakvError]:
+    ) -> list[PutResult | ConditionFailed]:
         """Write multiple values. The batch is not atomic: each item succeeds or fails separately.
 
         As with `Bucket.put`, an existing value that this session has not read or written is kept as
@@ -80,7 +77,13 @@ class BucketMany(BucketBase[V]):
         Returns
         -------
         list
-            A result or an error for each item, in input order.
+            The result of each item, in input order; a `ConditionFailed` where `if_absent` was not
+            met.
+
+        Raises
+        ------
+        BatchError
+            If any other item failed, after all have been tried. It has the outcome of each.
 
         Warns
         -----
@@ -93,22 +96,12 @@ class BucketMany(BucketBase[V]):
         [PutResult(...), PutResult(...)]
         """
         condition = precondition(None, overwrite=overwrite, if_absent=if_absent, if_context=False)
-        merged = self._merged(options)
-        expiry = expiry_of(ttl, expires_at)
-        given = Items(items, self._codec, if_absent=if_absent)
-        timeout = self._time(merged)
-        results: list[PutResult | DynakvError] = []
-        for part, batch in self._in_parts(
-            given.good,
-            lambda part: self._start_put(part, merged, 0, None, condition, expiry, timeout),
-        ):
-            results.extend(self._wrote_many(part, batch))
-        self._warn_of_siblings(condition, results)
-        return given.outcomes(results)
+        terms = many.PutTerms(condition, expiry_of(ttl, expires_at), self._merged(options))
+        return waited(many.put_many(self, items, terms, no_tag))
 
     def delete_many(
         self, keys: Iterable[Key], *, overwrite: bool = False, **options: Unpack[OptionArguments]
-    ) -> KeyDict[PutResult | DynakvError]:
+    ) -> KeyDict[PutResult]:
         """Delete multiple keys, each as `Bucket.delete` does without a context.
 
         The batch is not atomic: each key succeeds or fails separately. No value is fetched.
@@ -116,7 +109,12 @@ class BucketMany(BucketBase[V]):
         Returns
         -------
         KeyDict
-            Maps each key to its result or its error.
+            Maps each key to its result.
+
+        Raises
+        ------
+        BatchError
+            If any delete failed, after all have been tried. It has the outcome of each.
 
         Examples
         --------
@@ -124,16 +122,7 @@ class BucketMany(BucketBase[V]):
         {b'a': PutResult(...), b'b': PutResult(...)}
         """
         merged = self._merged(options)
-        condition = self._delete_condition(None, OVERWRITE if overwrite else PLAIN)
-        asked: Keys[PutResult] = Keys(keys)
-        timeout = self._time(merged)
-        results: dict[bytes, PutResult | DynakvError] = {}
-        for part, batch in self._in_parts(
-            asked.good, lambda part: start_deletes(self, part, merged, timeout, 0, condition)
-        ):
-            results.update(deleted(part, batch))
-        self._warn_of_survivors(condition, results.values())
-        return asked.outcomes(results)
+        return waited(many.delete_many(self, keys, merged, no_tag, overwrite=overwrite))
 
     def scan(
         self,
@@ -157,7 +146,8 @@ class BucketMany(BucketBase[V]):
             Return only keys with this prefix.
         after : str or bytes, optional
             Resume after this key, typically the last key of an earlier scan. The key need not exist
-            any more, and the cluster's membership may have changed since.
+            any more, and the cluster's membership may have changed since. An empty key is the
+            beginning.
         page_size : int
             The number of keys examined per page, from 1 to 256. Lower it if you need only a few
             results or the values are large.
@@ -195,22 +185,8 @@ class BucketMany(BucketBase[V]):
 
     def _delete_scanned(self, results: Iterator[GetResult[V]]) -> Iterator[bytes]:
         """Delete the values that a scan returned, in batches, and yield each deleted key."""
-        options = self._options
         while part := list(islice(results, min(PART, self._connection.window))):
-            terms = (options.write_choices, self._time(options), self._flow().number)
-            items = [(self._stored_key(each.key), each.context) for each in part]
-            batch = self._connection.native.delete_many(self._name, items, (*terms, 0))
-            batch.wait()
-            for each, outcome in zip(part, batch.take_writes(), strict=True):
-                if isinstance(outcome, DynakvError):
-                    raise outcome
-                yield each.key
-
-    def _in_parts(
-        self, items: Sequence[Item], start: Callable[[Sequence[Item]], _core.Batch]
-    ) -> Iterator[tuple[Sequence[Item], _core.Batch]]:
-        """Yield each part when it has ended."""
-        with closing(self._started_parts(items, start)) as parts:
-            for part, batch in parts:
-                batch.wait()
-                yield part, batch
+            deleted, error = waited(self._delete_unchanged(part, self._options, 0))
+            yield from deleted
+            if error is not None:
+                raise error

@@ -6,20 +6,21 @@ from collections.abc import Callable, Generator
 from datetime import datetime
 from typing import Any, Never, Self, TypeVar, Unpack, cast, overload
 
-from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
+from dynakv._common.arguments import Key, Seconds, encode_key
 from dynakv._common.exceptions import DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Batch, Context
 from dynakv._data.bucket_many import BucketMany
+from dynakv._data.conditions import context_and_condition
+from dynakv._data.connection import no_tag
 from dynakv._data.guesses import refuse_default, refuse_value
-from dynakv._data.requests import (
-    ATTEMPTS,
-    context_and_condition,
-)
+from dynakv._data.kept_fields import kept_value
+from dynakv._data.requests import ATTEMPTS
+from dynakv._data.strong_requests import waited
 from dynakv._data.typed import Counter, Map, Set
 from dynakv._data.update import Update, UpdateTtl
-from dynakv._data.watch import Watch
+from dynakv._data.watch import Changes, Watch
 from dynakv._values.codecs import Codec
 from dynakv._values.results import GetResult, PutResult, Resolver
 
@@ -50,7 +51,8 @@ class KeyOperations(BucketMany[V]):
         Returns
         -------
         GetResult
-            The key's values and context. If the key has no value, ``result.exists`` is False.
+            The key's values and context. If the key has no value, ``result.exists`` is False, and
+            so is the result itself. Unless ``result.strict``, that absence may be stale.
 
         Raises
         ------
@@ -70,7 +72,13 @@ class KeyOperations(BucketMany[V]):
         encoded = encode_key(key)
         batch = self._start_get((encoded,), merged, 0)
         batch.wait()
-        return self._got(encoded, batch.take_get())
+        return self._seen(encoded, batch)
+
+    def _confirmed_get(self, key: Key, **options: Unpack[OptionArguments]) -> GetResult[V]:
+        """As `get`, but only R owners can report that the key has no value."""
+        merged = self._merged(options)._confirming
+        encoded = encode_key(key)
+        return self._seen(encoded, _finished(self._start_get((encoded,), merged, 0)))
 
     @overload
     def get_value(
@@ -106,13 +114,16 @@ class KeyOperations(BucketMany[V]):
         ------
         SiblingsError
             If the key has siblings and there is no resolver.
+        QuorumError
+            If no value was found and fewer than R owners answered. ``key in bucket`` and
+            ``bucket[key]`` raise it too.
 
         Examples
         --------
         >>> kv.get_value("missing", b"nothing")
         b'nothing'
         """
-        found = self.get(key, **options)
+        found = self._confirmed_get(key, **options)
         return found.resolve(resolver).value if found.exists else default
 
     def put(
@@ -132,9 +143,8 @@ class KeyOperations(BucketMany[V]):
 
         The write replaces only the versions that `context` covers. Without a context, it replaces
         the versions that the current session (by default, this thread) has read or written. Any
-        other version is kept as a sibling. In a ``crdt`` bucket, the write replaces whatever a
-        quorum read finds, of any type, and never creates a sibling. In a ``strong`` bucket, it
-        replaces the value whatever `context` says; use `if_context` for a compare-and-set.
+        other version is kept as a sibling. A ``crdt`` or ``strong`` bucket has no siblings. There,
+        `context` has the effect of `if_context`, and a write without it replaces any value.
 
         Parameters
         ----------
@@ -181,9 +191,13 @@ class KeyOperations(BucketMany[V]):
         )
         encoded = encode_key(key)
         items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
-        batch = self._start_put(items, self._merged(options), 0, context, condition, expiry)
+        merged, kept = self._merged(options), None
+        if self._keeps_fields:
+            kept = waited(kept_value(self, items[0], (context, condition), merged, no_tag))
+            items = items if kept is None else ((encoded, kept),)
+        batch = self._start_put(items, merged, 0, context, condition, expiry)
         batch.wait()
-        return self._wrote(encoded, batch)
+        return self._wrote(items[0], batch, has_kept=kept is not None)
 
     def delete(
         self,
@@ -196,35 +210,33 @@ class KeyOperations(BucketMany[V]):
     ) -> PutResult:
         """Delete a key.
 
-        The delete removes only the versions that `context` covers or, without a context, those that
-        the current session has read or written. `PutResult.survivors` counts the others.
+        If the implicit session's last access to the key was a read that returned a value, the
+        delete removes what that read saw. Otherwise, or with `overwrite`, it removes all that a
+        quorum read finds, and repeats both steps up to 16 times if a value is written in between.
+        If that read fails or takes half of the timeout, and the session knows a live value, the
+        delete removes that value, and the result is not ``strict``.
 
-        It removes all that a quorum read finds if `overwrite` is set, if the session has not
-        accessed the key, or if an implicit session knows no live value of it. In the last case,
-        a read that fails or takes half of the timeout is skipped, and the result is not ``strict``.
-        If a value is written between that read and the delete, both are repeated, up to 16 times.
+        With `context`, or in an explicit session that has accessed the key, it removes exactly the
+        versions that were seen. `PutResult.survivors` counts the others.
 
-        In a ``crdt`` or ``strong`` bucket, a delete without `context` removes any value. Of a
-        counter, a delete with `context` removes the increments that were read together with it.
-        `if_context` is as in `put`.
+        In a ``crdt`` or ``strong`` bucket, a delete without `context` removes any value. In a
+        ``strong`` bucket, `context` has the effect of `if_context`, which is as in `put`. Of a
+        ``crdt`` counter, a delete with `context` removes the increments that were read with it.
 
         Raises
         ------
         ConditionFailed
-            If `if_context` was not met. Also if `context` is that of a write in a ``crdt`` bucket,
-            and the counter has been incremented since.
-
-        Warns
-        -----
-        SiblingsWarning
-            If a value survived a delete that had `overwrite` or relied on an implicit session.
+            With ``in_doubt``, if a value survived a delete that had neither a context nor an
+            explicit session, or that had `overwrite`. Another call removes that value.
+            Without ``in_doubt``, if `if_context` was not met, or if `context` is that of a write in
+            a ``crdt`` bucket and the counter has been incremented since.
         """
         context, condition = context_and_condition(context, if_context, overwrite=overwrite)
         condition = self._delete_condition(context, condition)
         encoded = encode_key(key)
         batch = self._start_delete(encoded, self._merged(options), 0, context, condition)
         batch.wait()
-        return self._deleted(encoded, batch, condition)
+        return self._deleted(encoded, batch)
 
     def update(
         self,
@@ -254,7 +266,8 @@ class KeyOperations(BucketMany[V]):
         Parameters
         ----------
         fn : callable
-            Takes the current value, or None if there is none, and returns the new value.
+            Takes the current value, or None if there is none, and returns the new value. If it
+            returns None for a key without a value, nothing is written.
         attempts : int
             The maximum number of attempts. By default, they continue until the timeout has passed.
             With `allow_stale`, or a resolver that loses nothing, the fifth is the last.
@@ -280,6 +293,8 @@ class KeyOperations(BucketMany[V]):
             no concurrent value but a delete. Nothing was written.
         SiblingsError
             If the key has siblings and there is no resolver.
+        ArgumentTypeError
+            If `fn` returned None in place of another value. Nothing was written.
 
         Examples
         --------
@@ -298,7 +313,8 @@ class KeyOperations(BucketMany[V]):
         while True:
             if not update.take(lambda: self._update_get(key, update=update)):
                 continue
-            update.apply(fn)
+            if not update.apply(fn):
+                return update.found
             try:
                 return update.result(self._update_put(key, update.value, update))
             except DynakvError as error:
@@ -327,7 +343,8 @@ class KeyOperations(BucketMany[V]):
 
         The key's owners notify the client of changes, so an idle watcher sends no requests. A
         delete or an expiry yields a result without a value. A value that is overwritten before it
-        is read is missed. A failed read raises its error and ends the iteration.
+        is read is missed. While the key cannot be read because of an outage, the iterator waits.
+        Its ``close`` ends the iteration, also in another thread that is waiting.
 
         Parameters
         ----------
@@ -344,12 +361,7 @@ class KeyOperations(BucketMany[V]):
         >>> found.value
         b'on its way'
         """
-        with Watch(self, key, as_seconds("every", every)) as watch:
-            while True:
-                found = self.get(key, **options)
-                if watch.is_new(found):
-                    yield found
-                self._connection.wait_for_change(watch.start_wait(found, 0))
+        return Changes(Watch(self, key, every, self._merged(options)))
 
     def counter(self, key: Key) -> Counter:
         """Return a handle on the counter under a key. The bucket must be ``crdt`` or ``strong``."""
@@ -384,7 +396,7 @@ class KeyOperations(BucketMany[V]):
         return Map(self, key, codec)
 
     def __getitem__(self, key: Key) -> V:
-        return self.get(key).value
+        return self._confirmed_get(key).value
 
     def __setitem__(self, key: Key, value: V) -> None:
         self.put(key, value)
@@ -393,7 +405,7 @@ class KeyOperations(BucketMany[V]):
         self.delete(key)
 
     def __contains__(self, key: object) -> bool:
-        return self.get(cast(Key, key)).exists
+        return self._confirmed_get(cast(Key, key)).exists
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r}>"

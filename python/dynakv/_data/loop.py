@@ -103,6 +103,8 @@ class Wakeup:
         except StopIteration as end:
             result: R = end.value
             return result
+        finally:
+            waits.close()
 
     async def pause(self, seconds: float) -> None:
         """Wait before another attempt, even if a test has frozen the clock of the event loop."""

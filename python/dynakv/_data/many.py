@@ -1,29 +1,136 @@
-"""What a multi-key call was given: each key once, and an outcome for everything given."""
+"""Multi-key operations, for the blocking and the asyncio client.
+
+Each key is sent once, and everything that was given gets an outcome.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Generic, TypeVar
+from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
+from typing import Any, Generic, NamedTuple, TypeVar, cast
 
 from dynakv import _core
 from dynakv._common.arguments import checked_value, key_bytes
 from dynakv._common.exceptions import (
     ArgumentTypeError,
+    BatchError,
     ConditionFailed,
     ConfigError,
     DynakvError,
     ValueTooLarge,
 )
+from dynakv._common.expiry import Expiry
 from dynakv._common.options import RequestOptions
+from dynakv._common.reading import counted
+from dynakv._data.conditions import IF_ABSENT, OVERWRITE, PLAIN
+from dynakv._data.connection import NextTag
+from dynakv._data.kept_fields import Kept, kept_fields
 from dynakv._data.requests import BucketBase
+from dynakv._data.strong_requests import Waits
 from dynakv._values.codecs import Codec
 from dynakv._values.key_dict import KeyDict
-from dynakv._values.results import PutResult
+from dynakv._values.results import GetResult, PutResult
 
 V = TypeVar("V")
 R = TypeVar("R")
 
 _TEXTS = (str, bytes, bytearray, memoryview)
+
+
+class PutTerms(NamedTuple):
+    """What the items of a put_many have in common."""
+
+    condition: int
+    expiry: Expiry
+    options: RequestOptions
+
+
+def get_many(
+    bucket: BucketBase[V], keys: object, options: RequestOptions, next_tag: NextTag
+) -> Waits[KeyDict[GetResult[V]]]:
+    """See `Bucket.get_many`."""
+    asked: _Keys[GetResult[V]] = _Keys(keys)
+    found = yield from bucket._peek_many(asked.good, options, next_tag)
+    outcomes = asked.outcomes(found)
+    hand_over = partial(bucket._hand_over, found, bucket._flow())
+    if error := _batch_error("get", outcomes):
+        error._on_read = hand_over
+        raise error
+    hand_over()
+    return cast("KeyDict[GetResult[V]]", outcomes)
+
+
+def put_many(
+    bucket: BucketBase[V], items: object, terms: PutTerms, next_tag: NextTag
+) -> Waits[list[PutResult | ConditionFailed]]:
+    """See `Bucket.put_many`."""
+    condition, expiry, options = terms
+    given = _Items(items, bucket._codec, if_absent=condition == IF_ABSENT)
+    kept: Kept = {}
+    if bucket._keeps_fields:
+        kept = yield from kept_fields(bucket, given.good, (None, condition), options, next_tag)
+        given.replace(kept)
+    timeout = bucket._time(options)
+    results = yield from bucket._in_parts(
+        given.good,
+        lambda part: bucket._start_put(part, options, next_tag(), None, condition, expiry, timeout),
+        bucket._wrote_many,
+    )
+    if bucket._has_records:
+        for (key, raw), result in zip(given.good, results, strict=True):
+            if isinstance(result, PutResult):
+                bucket._note_seen(key, (raw,) if key in kept else ())
+    outcomes = given.outcomes(results)
+    if error := _batch_error("put", outcomes):
+        raise error
+    bucket._warn_of_siblings(condition, results)
+    return cast("list[PutResult | ConditionFailed]", outcomes)
+
+
+def delete_many(
+    bucket: BucketBase[Any],
+    keys: object,
+    options: RequestOptions,
+    next_tag: NextTag,
+    *,
+    overwrite: bool,
+) -> Waits[KeyDict[PutResult]]:
+    """See `Bucket.delete_many`."""
+    condition = bucket._delete_condition(None, OVERWRITE if overwrite else PLAIN)
+    asked: _Keys[PutResult] = _Keys(keys)
+    timeout = bucket._time(options)
+
+    def start(part: Sequence[bytes]) -> _core.Batch:
+        terms = options.write_choices, timeout, bucket._flow().number, next_tag()
+        items = [(bucket._stored_key(key), None) for key in part]
+        return bucket._connection.native.delete_many(bucket._name, items, terms, condition)
+
+    outcomes = asked.outcomes(
+        (yield from bucket._in_parts(asked.good, start, bucket._deleted_many))
+    )
+    if error := _batch_error("delete", outcomes):
+        raise error
+    return cast("KeyDict[PutResult]", outcomes)
+
+
+def _batch_error(verb: str, outcomes: list[Any] | KeyDict[Any]) -> BatchError | None:
+    """Return the error of a batch in which more has failed than the caller's conditions."""
+    every = outcomes.values() if isinstance(outcomes, dict) else outcomes
+    errors = [each for each in every if isinstance(each, DynakvError)]
+    errors = [each for each in errors if each.in_doubt or not isinstance(each, ConditionFailed)]
+    if not errors:
+        return None
+    places = outcomes.items() if isinstance(outcomes, dict) else enumerate(outcomes)
+    first = next(place for place, each in places if each is errors[0])
+    where = f"key {first[:100]!r}" if isinstance(first, bytes) else f"item {first}"
+    error = BatchError(
+        f"{len(errors):,} of {counted(len(outcomes), verb)} failed; {where}: {errors[0]}",
+        results=outcomes,
+        in_doubt=any(isinstance(it, PutResult) or getattr(it, "in_doubt", False) for it in every),
+        retryable=all(each.retryable for each in errors),
+    )
+    error.__cause__ = errors[0]
+    return error
 
 
 def _iterated(what: str, given: object, advice: str) -> Iterable[Any]:
@@ -32,7 +139,7 @@ def _iterated(what: str, given: object, advice: str) -> Iterable[Any]:
     return given
 
 
-class Keys(Generic[R]):
+class _Keys(Generic[R]):
     """The keys of a get_many or delete_many.
 
     A key whose text has no UTF-8 form has its error as its outcome, under the bytes that the error
@@ -50,14 +157,15 @@ class Keys(Generic[R]):
                 self._outcomes[key.encode(errors="surrogatepass")] = error
         self.good = [key for key, outcome in self._outcomes.items() if outcome is None]
 
-    def outcomes(self, results: dict[bytes, R | DynakvError]) -> KeyDict[R | DynakvError]:
-        """Return the outcome of each key, in their order."""
-        if len(results) == len(self._outcomes):
-            return KeyDict(results)
-        return KeyDict({key: outcome or results[key] for key, outcome in self._outcomes.items()})
+    def outcomes(self, results: list[R | DynakvError]) -> KeyDict[R | DynakvError]:
+        """Return the outcome of each key, in their order, given those of the good ones."""
+        outcomes = KeyDict(zip(self.good, results, strict=True))
+        if len(outcomes) == len(self._outcomes):
+            return outcomes
+        return KeyDict({key: error or outcomes[key] for key, error in self._outcomes.items()})
 
 
-class Items(Generic[V]):
+class _Items(Generic[V]):
     """The items of a put_many.
 
     They leave what the same puts one by one would leave, each key being written once: with its last
@@ -86,34 +194,21 @@ class Items(Generic[V]):
             self._places.append(encoded)
         self.good = list(values.items())
 
+    def replace(self, kept: Kept) -> None:
+        """Give keys other values, or errors."""
+        if not kept:
+            return
+        errors = {key: each for key, each in kept.items() if isinstance(each, DynakvError)}
+        self._places = [errors.get(at, at) if isinstance(at, bytes) else at for at in self._places]
+        values = ((key, kept.get(key, raw)) for key, raw in self.good)
+        self.good = [(key, raw) for key, raw in values if isinstance(raw, bytes)]
+
     def outcomes(self, results: list[R | DynakvError]) -> list[R | DynakvError]:
         """Return the outcome of each item, in their order."""
         if len(results) == len(self._places):
             return results
         by_key = {key: result for (key, _), result in zip(self.good, results, strict=True)}
         return [by_key[at] if isinstance(at, bytes) else at for at in self._places]
-
-
-def start_deletes(
-    bucket: BucketBase[Any],
-    keys: Sequence[bytes],
-    options: RequestOptions,
-    timeout: float,
-    tag: int,
-    condition: int,
-) -> _core.Batch:
-    """Start deletes without contexts, which remove what the session has seen."""
-    terms = options.write_choices, timeout, bucket._flow().number, tag
-    items = [(bucket._stored_key(key), None) for key in keys]
-    return bucket._connection.native.delete_many(bucket._name, items, terms, condition)
-
-
-def deleted(
-    keys: Sequence[bytes], batch: _core.Batch
-) -> Iterator[tuple[bytes, PutResult | DynakvError]]:
-    """Yield each key with the outcome of its delete."""
-    for key, wrote in zip(keys, batch.take_writes(), strict=True):
-        yield key, wrote if isinstance(wrote, DynakvError) else PutResult(key, wrote)
 
 
 def _pair(item: Any) -> tuple[Any, Any]:

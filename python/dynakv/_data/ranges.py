@@ -6,7 +6,7 @@ for before it continues.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Self, TypeVar
 
@@ -33,11 +33,12 @@ from dynakv._common.names import name_from
 from dynakv._common.options import RequestOptions
 from dynakv._common.reading import counted
 from dynakv._core import Context
-from dynakv._data.requests import PART, PLAIN, BucketBase, Connection, reworded
+from dynakv._data.conditions import PLAIN
+from dynakv._data.connection import Connection, NextTag
+from dynakv._data.requests import PART, BucketBase, reworded
 from dynakv._values.results import GetResult
 
 V = TypeVar("V")
-NextTag = Callable[[], int]
 
 PAGE_SIZE_MAX = 1024  # ScanOptions::range_record_count
 
@@ -89,17 +90,13 @@ class Range:
             starts.append(_bound("start", start, self.key_bytes_max))
         if stop is not None:
             stops.append(_bound("stop", stop, self.key_bytes_max))
-        if after is not None and self.reverse:
-            stops.append(_bound("after", after, self.key_bytes_max))
-        elif after is not None:
-            starts.append(_bound("after", after, self.key_bytes_max) + b"\0")
+        cursor = b"" if after is None else _bound("after", after, self.key_bytes_max)
+        if cursor and self.reverse:
+            stops.append(cursor)
+        elif cursor:
+            starts.append(cursor + b"\0")
         end = min((each for each in stops if each is not None), default=None)
         return replace(self, start=max(starts), stop=end)
-
-
-def _has_value(found: GetResult[Any], got: _core.Got) -> bool:
-    """Return whether an item has not expired by this client's clock; cheap for one value."""
-    return got.only_value() is not None or found.exists
 
 
 class CollectionBase(BucketBase[V]):
@@ -182,11 +179,7 @@ class CollectionBase(BucketBase[V]):
             batch = native.item_range((self._name, self._prefix), bounds, (*terms, next_tag()))
             yield batch
             items, cursor = batch.take_items()
-            page = [
-                found
-                for key, got in items
-                if _has_value(found := GetResult(key, got, codec, resolver), got)
-            ]
+            page = [GetResult(key, got, codec, resolver) for key, got in items]
             yield page
             if not cursor:
                 return
@@ -197,7 +190,6 @@ class CollectionBase(BucketBase[V]):
         self, wanted: Range, options: RequestOptions, next_tag: NextTag, *, siblings: bool = False
     ) -> Iterator[_core.Batch | GetResult[V]]:
         """Yield the range item by item. The session sees an item only when it is yielded."""
-        remember: Callable[[int, Any], None] = self._connection.native.remember
         for step in self._pages(wanted, options, next_tag):
             if not isinstance(step, list):
                 yield step
@@ -205,8 +197,7 @@ class CollectionBase(BucketBase[V]):
             for found in step:
                 if siblings and not found.in_conflict:
                     continue
-                if flow := self._flow().number:
-                    remember(flow, (found._got,))
+                self._hand_over((found,))
                 yield found
 
     def _deletions(
@@ -220,15 +211,10 @@ class CollectionBase(BucketBase[V]):
                 if not isinstance(step, list):
                     yield step
                 elif step:
-                    seen = [(self._prefix + found.key, found.context) for found in step]
-                    terms = (options.write_choices, self._time(options), self._flow().number)
-                    native = self._connection.native
-                    batch = native.delete_many(self._name, seen, (*terms, next_tag()))
-                    yield batch
-                    errors = [each for each in batch.take_writes() if isinstance(each, DynakvError)]
-                    deleted += len(step) - len(errors)
-                    if errors:
-                        raise max(errors, key=lambda error: error.in_doubt)
+                    keys, failure = yield from self._delete_unchanged(step, options, next_tag())
+                    deleted += len(keys)
+                    if failure is not None:
+                        raise failure
                     yield deleted
         except DynakvError as error:
             if not deleted:

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import itertools
-import time
+import weakref
 from collections import deque
-from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar, cast
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from dynakv import _core
 from dynakv._common.arguments import Key, check_number, checked_value, encode_key
 from dynakv._common.exceptions import (
-    ArgumentTypeError,
+    ClosedError,
     ConditionFailed,
-    ConfigError,
     DynakvError,
     SiblingsWarning,
     TooManySiblings,
@@ -27,43 +25,36 @@ from dynakv._common.options import (
     OptionArguments,
     ReadRepair,
     RequestOptions,
-    time_left,
 )
-from dynakv._common.sources import REAL, Sources
 from dynakv._core import Context
-from dynakv._data import waiting
+from dynakv._data.conditions import EMPTY_KEY, PLAIN
+from dynakv._data.connection import Connection, NextTag
 from dynakv._data.flows import Flow
 from dynakv._data.guesses import MissingMethod
 from dynakv._data.steps import ALWAYS, Step
+from dynakv._data.strong_requests import Waits
+from dynakv._values.classes import keeps_unknown_fields
 from dynakv._values.codecs import Codec
+from dynakv._values.read_memory import Raws, SessionKey, read_memory
 from dynakv._values.results import GetResult, PutResult, Resolver
 
 V = TypeVar("V")
 Item = TypeVar("Item")
+R = TypeVar("R")
 E = TypeVar("E", bound=DynakvError)
 
 # Many keys go out in parts: results of the first are made while the others are on their way.
 PART = 256
 
-PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # see protocol/messages/client/write_kind.h
-OPTIONAL_IF_CONTEXT, READ_IF_ABSENT = 4, 5  # see bindings/client/bind_client.cc
-
 
 # By default an update makes at least so many attempts, and goes on until its timeout.
 ATTEMPTS, STRONG_ATTEMPTS = DefaultCount(5), 100
-BACKOFF_MAX = 0.2
 
 _SIBLING_REMEDIES = (
     "a put replaces only what its thread, task or session has read, so use update(), put with the "
     "context of a get, put(..., overwrite=True), one client.session() for all writers, or a bucket "
     'without siblings: conflict="crdt" suits a cache, and so does "lww" if its keys are fixed'
 )
-_SURVIVOR_CAUSES = {
-    READ_IF_ABSENT: "this session had not read; pass overwrite=True to remove whatever is stored, "
-    "or give each request its own dynakv.session_scope()",
-    OVERWRITE: "was written after its read; check the result's survivors and delete again, or use "
-    'a bucket with conflict="crdt" for keys that are rewritten without a pause',
-}
 
 
 @dataclass(frozen=True)
@@ -99,50 +90,6 @@ class BucketProperties:
 
 
 @dataclass(frozen=True)
-class Connection:
-    """A native client and what all handles on it have in common."""
-
-    native: _core.Client
-    timeout: float
-    window: int
-    """Most operations that go out together; larger calls are cut."""
-    pause: Callable[[float], None] = waiting.pause
-    """Lets time pass between two attempts of an update."""
-    wall_clock: Callable[[], float] = time.time
-    sources: Sources = REAL
-    numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
-    """The IDs of flows and watches."""
-    loses_notices: bool = False
-    """The network loses single messages, so watchers must also poll."""
-
-    def new_flow(self) -> Flow:
-        """Return a flow that has seen nothing."""
-        return Flow(self.native.forget_flow, next(self.numbers))
-
-    def now(self) -> float:
-        """Return seconds by the steady clock."""
-        return self.sources.steady_clock()
-
-    def time_left(self, default: float) -> float:
-        """Return the seconds that a request may take; raises when a block's deadline is over."""
-        return time_left(default, self.sources.steady_clock)
-
-    def wait_for_change(self, wait: _core.Batch) -> None:
-        """Block until the wait of a watch has ended, which may be never."""
-        wait.wait()
-
-    def backoff(self, attempt: int) -> float:
-        """Return the seconds to wait after a conflict; random, so that rivals separate."""
-        return self.sources.random.uniform(0, min(BACKOFF_MAX, 0.005 * 2 ** min(attempt, 6)))
-
-    def __reduce__(self) -> NoReturn:
-        raise ArgumentTypeError(
-            "a client and its buckets cannot be pickled; connect in the other process, and send "
-            "it only keys, values and results"
-        )
-
-
-@dataclass(frozen=True)
 class Scan:
     """What all pages of a scan have in common."""
 
@@ -161,58 +108,6 @@ def all_buckets(listed: Iterable[bytes], layout: _core.Layout) -> list[str]:
     return sorted(names | set(layout.buckets))
 
 
-def precondition(
-    context: Context | None, *, overwrite: bool, if_absent: bool, if_context: bool
-) -> int:
-    """Choose between the conditions of a put.
-
-    Raises
-    ------
-    ConfigError
-        They contradict each other.
-    """
-    if context is not None and not isinstance(context, Context):
-        raise ArgumentTypeError(
-            f"context must be a Context, not {type(context).__name__}; pass result.context, or "
-            "Context.from_bytes(token) for a serialized context"
-        )
-    if overwrite + if_absent + if_context > 1:
-        raise ConfigError("overwrite, if_absent and if_context are mutually exclusive; choose one")
-    if context is not None and (overwrite or if_absent):
-        raise ConfigError(
-            "overwrite and if_absent cannot be combined with a context; omit one of them"
-        )
-    if if_context:
-        if context is None:
-            raise ConfigError("if_context requires a context; pass context=result.context")
-        return IF_CONTEXT
-    if overwrite:
-        return OVERWRITE
-    return IF_ABSENT if if_absent else PLAIN
-
-
-def context_and_condition(
-    context: Context | None,
-    if_context: bool | Context,  # noqa: FBT001
-    *,
-    overwrite: bool = False,
-    if_absent: bool = False,
-) -> tuple[Context | None, int]:
-    """Return what a single write is based on, and its `precondition`."""
-    if isinstance(if_context, Context):
-        if context is not None:
-            raise ConfigError("if_context is a context itself; omit context")
-        context, if_context = if_context, True
-    elif not isinstance(if_context, int):
-        raise ArgumentTypeError(
-            f"if_context must be a Context or a bool, not {type(if_context).__name__}; pass "
-            "result.context"
-        )
-    return context, precondition(
-        context, overwrite=overwrite, if_absent=if_absent, if_context=if_context
-    )
-
-
 def reworded(error: E, message: str) -> E:
     """Return the same error with another message."""
     error.message, error.args = message, (message,)
@@ -228,6 +123,9 @@ class BucketBase(Generic[V]):
     _resolver: Resolver[V] | None
     _options: RequestOptions
     _flow: Callable[[], Flow]
+    _keeps_fields = False
+    # The checks of its arguments that wait for the client's first layout.
+    _unchecked: list[Callable[[], None]] | None = None
 
     if not TYPE_CHECKING:
         keys = MissingMethod("keys", "iterate over scan(prefix), whose results have a .key")
@@ -241,6 +139,15 @@ class BucketBase(Generic[V]):
         self._resolver = other._resolver
         self._options = other._options
         self._flow = other._flow
+        self._keeps_fields = keeps_unknown_fields(codec)
+        self._unchecked = other._unchecked
+
+    def _check_with_layout(self, check: Callable[[], None]) -> None:
+        """Run a check now or, without a layout, before the first request that has one."""
+        if self._connection.native.has_layout:
+            check()
+        else:
+            self._unchecked = [*(self._unchecked or ()), check]
 
     @property
     def name(self) -> str:
@@ -262,6 +169,10 @@ class BucketBase(Generic[V]):
 
     def _time(self, options: RequestOptions) -> float:
         """Seconds that a request may take; raises when a block's deadline is over."""
+        if self._unchecked and self._connection.native.has_layout:
+            for check in list(self._unchecked):
+                check()
+            self._unchecked.clear()
         return self._connection.time_left(options.timeout_s or self._connection.timeout)
 
     def _stored_key(self, key: bytes) -> bytes:
@@ -290,11 +201,41 @@ class BucketBase(Generic[V]):
             tag,
         )
 
-    def _hand_over(self, outcomes: Iterable[GetResult[V] | DynakvError]) -> None:
+    def _peek_many(
+        self, keys: Sequence[bytes], options: RequestOptions, next_tag: NextTag
+    ) -> Waits[list[GetResult[V] | DynakvError]]:
+        timeout = self._time(options)
+        return self._in_parts(
+            keys, lambda part: self._start_peek(part, options, next_tag(), timeout), self._got_many
+        )
+
+    def _hand_over(
+        self, outcomes: Iterable[GetResult[V] | DynakvError], flow: Flow | None = None
+    ) -> None:
         """Record that the application receives these results of `_start_peek`."""
-        if flow := self._flow().number:
-            replies = (each._got for each in outcomes if isinstance(each, GetResult))
-            self._connection.native.remember(flow, cast("Iterable[_core.Got]", replies))
+        flow = flow or self._flow()
+        if flow.number:
+            results = [each for each in outcomes if isinstance(each, GetResult)]
+            replies = cast("list[_core.Got]", [each._got for each in results])
+            self._connection.native.remember(flow.number, replies)
+            for each in results if self._has_records else ():
+                self._note_read(each, flow)
+
+    @property
+    def _has_records(self) -> bool:
+        return self._name in self._connection.record_keyspaces
+
+    def _session_key(self, flow: Flow, key: bytes) -> SessionKey:
+        return SessionKey(weakref.ref(flow), flow.number, self._name, self._stored_key(key))
+
+    def _note_seen(self, key: bytes, raws: Raws | None, flow: Flow | None = None) -> None:
+        """Record the values whose unknown fields the session's next put keeps; see kept_fields."""
+        if self._has_records and (flow := flow or self._flow()).number:
+            read_memory().note(self._session_key(flow, key), raws)
+
+    def _note_read(self, found: GetResult[V], flow: Flow | None = None) -> None:
+        if found._has_sessions:
+            self._note_seen(found.key, found._raws, flow)
 
     def _item(self, key: bytes, value: V) -> tuple[bytes, bytes]:
         return key, checked_value(self._codec.dump(value, key))
@@ -360,84 +301,120 @@ class BucketBase(Generic[V]):
         )
 
     def _place_behind(self, key: Key | None) -> bytes:
-        """Where a scan begins that goes on behind a key."""
-        return b"" if key is None else _core.place_behind(self._name, encode_key(key))
+        """Where a scan begins that goes on behind a key. The empty key precedes all."""
+        encoded = b"" if key is None else encode_key(key)
+        return _core.place_behind(self._name, encoded) if encoded else b""
 
     def _existing(
         self, scan: Scan, keys: Sequence[bytes], batch: _core.Batch
     ) -> Iterable[GetResult[V]]:
         """Give out what a scan has found, without what was deleted meanwhile."""
-        for _, got in self._got_many(keys, batch):
+        for got in self._got_many(keys, batch):
             if isinstance(got, DynakvError):
                 raise got
             if got.exists and (not scan.only_siblings or got.in_conflict):
                 self._hand_over((got,))
                 yield got
 
-    def _started_parts(
-        self, items: Sequence[Item], start: Callable[[Sequence[Item]], _core.Batch]
-    ) -> Generator[tuple[Sequence[Item], _core.Batch], None, None]:
-        """Start parts ahead, as many as the window allows, and yield the next to wait for."""
+    def _in_parts(
+        self,
+        items: Sequence[Item],
+        start: Callable[[Sequence[Item]], _core.Batch],
+        take: Callable[[Sequence[Item], _core.Batch], Iterable[R | DynakvError]],
+    ) -> Waits[list[R | DynakvError]]:
+        """Return the outcome of each item. As many parts as the window allows are in flight."""
         size = min(PART, self._connection.window)
         started: deque[tuple[Sequence[Item], _core.Batch]] = deque()
+        outcomes: list[R | DynakvError] = []
+        unsent: list[DynakvError] = []
         try:
             for first in range(0, len(items), size):
                 part = items[first : first + size]
-                started.append((part, start(part)))
+                try:
+                    started.append((part, start(part)))
+                except ClosedError as error:
+                    if not first:
+                        raise
+                    unsent += [error] * len(part)
                 is_last = first + size >= len(items)
                 while started and (is_last or len(started) * PART >= self._connection.window):
-                    yield started[0]
-                    started.popleft()
+                    yield started[0][1]
+                    outcomes += take(*started.popleft())
         finally:
             for _, batch in started:  # only after an interruption
                 batch.cancel()
+        return outcomes + unsent
 
     def _got(self, key: bytes, got: _core.Got) -> GetResult[V]:
         return GetResult(key, got, self._codec, self._resolver)
 
+    def _seen(self, key: bytes, batch: _core.Batch) -> GetResult[V]:
+        """Return the result of `_start_get`."""
+        found = GetResult(key, batch.take_get(), self._codec, self._resolver)
+        if self._name in self._connection.record_keyspaces:
+            self._note_read(found)
+        return found
+
     def _got_many(
         self, keys: Sequence[bytes], batch: _core.Batch
-    ) -> Iterable[tuple[bytes, GetResult[V] | DynakvError]]:
+    ) -> Iterable[GetResult[V] | DynakvError]:
         codec, resolver = self._codec, self._resolver
         for key, got in zip(keys, batch.take_gets(), strict=True):
-            if isinstance(got, DynakvError):
-                yield key, got
-            else:
-                yield key, GetResult(key, got, codec, resolver)
+            yield got if isinstance(got, DynakvError) else GetResult(key, got, codec, resolver)
 
-    def _wrote(self, key: bytes, batch: _core.Batch) -> PutResult:
+    def _wrote(
+        self, item: tuple[bytes, bytes], batch: _core.Batch, *, has_kept: bool = False
+    ) -> PutResult:
+        """Return the result of a put. With `has_kept`, its value may have unknown fields."""
+        key, raw = item
         try:
             wrote = batch.take_write()
         except DynakvError as error:
             self._explain(key, error)
             raise
+        if self._name in self._connection.record_keyspaces:
+            read_memory().note(bytes(wrote.context), (raw,))
+            has_kept = has_kept and self.properties.conflict == "siblings"
+            self._note_seen(key, (raw,) if has_kept else ())
         if wrote.has_siblings:
             self._warn_near_limit(key, wrote)
         return PutResult(key, wrote)
 
     def _delete_condition(self, context: Context | None, condition: int) -> int:
-        """An implicit session may be old, so its delete must not rely on having seen no value."""
-        is_implicit = context is None and condition == PLAIN and self._flow().is_implicit
-        return READ_IF_ABSENT if is_implicit else condition
+        """Only a context or an explicit session states which values the caller means."""
+        if context is not None or condition != PLAIN:
+            return condition
+        flow = self._flow()
+        return EMPTY_KEY if flow.is_implicit or not flow.number else PLAIN
 
-    def _deleted(self, key: bytes, batch: _core.Batch, condition: int) -> PutResult:
-        try:
-            result = PutResult(key, batch.take_write())
-        except DynakvError as error:
-            self._explain(key, error)
-            raise
-        self._warn_of_survivors(condition, (result,))
-        return result
+    def _deleted(self, key: bytes, batch: _core.Batch) -> PutResult:
+        (outcome,) = self._deleted_many((key,), batch)
+        if isinstance(outcome, DynakvError):
+            raise outcome
+        return outcome
 
-    def _warn_of_survivors(
-        self, condition: int, outcomes: Iterable[PutResult | DynakvError]
-    ) -> None:
-        if condition in _SURVIVOR_CAUSES and any(
-            isinstance(each, PutResult) and each.survivors for each in outcomes
-        ):
-            # The text names no key, so that Python's default filter shows it once for each line.
-            cause = _SURVIVOR_CAUSES[condition]
-            warn(f"a delete in bucket {self.name!r} left a value that {cause}", SiblingsWarning)
+    def _deleted_many(
+        self, keys: Sequence[bytes], batch: _core.Batch
+    ) -> Iterable[PutResult | DynakvError]:
+        for key, wrote in zip(keys, batch.take_writes(), strict=True):
+            if isinstance(wrote, DynakvError):
+                self._explain(key, wrote)
+            if not isinstance(wrote, DynakvError) or wrote.in_doubt:
+                self._note_seen(key, None if isinstance(wrote, DynakvError) else ())
+            yield wrote if isinstance(wrote, DynakvError) else PutResult(key, wrote)
+
+    def _delete_unchanged(
+        self, results: Sequence[GetResult[V]], options: RequestOptions, tag: int
+    ) -> Waits[tuple[list[bytes], DynakvError | None]]:
+        """Delete the values that were read. Return the deleted keys, and the gravest error."""
+        items = [(self._stored_key(each.key), each.context) for each in results]
+        terms = options.write_choices, self._time(options), self._flow().number, tag
+        yield (batch := self._connection.native.delete_many(self._name, items, terms))
+        outcomes = list(self._deleted_many([each.key for each in results], batch))
+        # In a strong bucket, a key that has changed since the read fails the condition, and stays.
+        errors = [it for it in outcomes if not isinstance(it, (PutResult, ConditionFailed))]
+        deleted = [each.key for each in outcomes if isinstance(each, PutResult)]
+        return deleted, max(errors, key=lambda error: error.in_doubt, default=None)
 
     def _wrote_many(
         self, items: Sequence[tuple[bytes, bytes]], batch: _core.Batch

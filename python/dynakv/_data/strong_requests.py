@@ -83,3 +83,5 @@ def waited(waits: Waits[R]) -> R:
     except StopIteration as end:
         result: R = end.value
         return result
+    finally:
+        waits.close()

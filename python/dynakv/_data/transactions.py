@@ -12,7 +12,14 @@ from operator import attrgetter
 from typing import Any, Generic, TypeVar, cast, overload
 
 from dynakv import _core
-from dynakv._common.arguments import KEY_BYTES_MAX, Key, Seconds, check_number, encode_key
+from dynakv._common.arguments import (
+    KEY_BYTES_MAX,
+    Key,
+    Seconds,
+    check_number,
+    checked_value,
+    encode_key,
+)
 from dynakv._common.exceptions import ArgumentTypeError, ConditionFailed, ConfigError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.item_keys import encode_sort_key
@@ -21,10 +28,13 @@ from dynakv._common.options import RequestOptions
 from dynakv._common.portable import PortableGot
 from dynakv._common.reading import counted
 from dynakv._data.async_results import AsyncResults
+from dynakv._data.connection import NextTag, no_tag
 from dynakv._data.loop import Wakeup
-from dynakv._data.ranges import NextTag, Range
+from dynakv._data.ranges import Range
 from dynakv._data.requests import PART, BucketBase
 from dynakv._data.strong_requests import ITEMS_MAX, Page, Request, Waits, Write, waited
+from dynakv._values.classes import with_unknown_fields
+from dynakv._values.read_memory import Raws
 from dynakv._values.results import GetResult
 
 V = TypeVar("V")
@@ -45,6 +55,8 @@ class Attempt(Generic[V]):
         self._checks: list[tuple[bytes, int]] = []
         self._range_checks: list[tuple[bytes, bytes, int]] = []
         self._found: dict[bytes, _core.Got] = {}
+        # What ranges have returned, if a put may keep its unknown fields.
+        self._listed: dict[bytes, _core.Got] = {}
         self._writes: dict[bytes, Write] = {}
         self.is_over = False
         #: Kept, because the function may catch it.
@@ -65,6 +77,8 @@ class Attempt(Generic[V]):
     def put(self, key: Key, value: V, ttl: Seconds | None, expires_at: datetime | None) -> None:
         """Buffer a write."""
         encoded, raw = self._keys._item(self._encoded(key), value)
+        if self._keys._keeps_fields and (olds := self._old_values(encoded)):
+            raw = checked_value(with_unknown_fields(self._keys._codec, encoded, raw, olds) or raw)
         seconds, at_ms = expiry_of(ttl, expires_at)
         content_type = name_bytes(self._keys._codec.content_type)
         ttl_ms = math.ceil(seconds * 1000)
@@ -89,6 +103,8 @@ class Attempt(Generic[V]):
             page = yield from self._read(Request(range=(start, stop or b"", reverse, count)))
             first, end = (page.next or start, stop) if reverse else (start, page.next or stop)
             self._range_checks.append((first, end or b"", page.digest))
+            if self._keys._keeps_fields:
+                self._listed.update((key, got) for key, _, got in page.items)
             items = self._with_own_writes(page, first, end, reverse=reverse)[:left]
             yield from items
             if not page.next:
@@ -103,6 +119,13 @@ class Attempt(Generic[V]):
         if self._writes:
             writes = list(self._writes.values())
             yield from self._send(Request(0, self._checks, self._range_checks, writes))
+
+    def _old_values(self, key: bytes) -> Raws:
+        """Return what the transaction has read or written of a key."""
+        if (write := self._writes.get(key)) is not None:
+            return () if write.is_delete else (write.value,)
+        got = self._found.get(key) or self._listed.get(key)
+        return () if got is None else self._keys._got(key, got)._raws
 
     def _encoded(self, key: Key) -> bytes:
         self._check_open()
@@ -322,7 +345,7 @@ def transact(
     """Run `fn` until it commits; see `Collection.transact`."""
     _check_arguments(fn, attempts)
     for number in range(1, attempts + 1):
-        attempt = Attempt(keys, options, lambda: 0)
+        attempt = Attempt(keys, options, no_tag)
         try:
             result = fn(Transaction(attempt))
             _check_result(result)

@@ -11,12 +11,12 @@ from dynakv._common.arguments import Key, Seconds, encode_key, key_bytes
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, InternalError, WrongType
 from dynakv._common.expiry import expiry_of
 from dynakv._common.names import name_from
-from dynakv._common.options import OptionArguments
+from dynakv._common.options import OptionArguments, RequestOptions
 from dynakv._data import steps
 from dynakv._data.requests import BucketBase
 from dynakv._data.strong_requests import Waits
 from dynakv._values.classes import for_members
-from dynakv._values.codecs import Codec
+from dynakv._values.codecs import Codec, json_codec
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult
 
@@ -30,6 +30,8 @@ else:
 
     F = TypeVar("F")  # the names of a map's fields
     M = TypeVar("M")  # a set's members, or the values of a map's fields
+
+_FIELD = b"dynakv.field"
 
 
 class Omitted(Enum):
@@ -88,7 +90,8 @@ class TypedKey:
 
     def _reading(self, options: OptionArguments) -> Waits[GetResult[Any]]:
         bucket = self._bucket
-        batch = bucket._start_get((self._key,), bucket._merged(options), self._next_tag())
+        merged = bucket._merged(options)._confirming
+        batch = bucket._start_get((self._key,), merged, self._next_tag())
         yield batch
         found = bucket._got(self._key, batch.take_get())
         if found._typed is None:
@@ -97,11 +100,24 @@ class TypedKey:
 
     def _asking(
         self, command: bytes, names: list[bytes], options: OptionArguments
-    ) -> Waits[GetResult[Any] | bytes | int | None]:
-        """Have the owner run a command; return its result, or the key if the owner sent that."""
-        bucket, merged = self._bucket, self._bucket._merged(options)
+    ) -> Waits[bytes | int | None]:
+        """Return a size, a field's value, or whether a name is there; None for an absence.
+
+        Only R owners can report an absence, so a sloppy read that finds one is repeated.
+        """
+        merged = self._bucket._merged(options)
+        answer, is_strict = yield from self._look_up(command, names, merged)
+        if answer is None and not is_strict:
+            answer, _ = yield from self._look_up(command, names, merged.merged({"sloppy": False}))
+        return answer
+
+    def _look_up(
+        self, command: bytes, names: list[bytes], options: RequestOptions
+    ) -> Waits[tuple[bytes | int | None, bool]]:
+        """Have the owner run a command, or run it here if the owner sends the key instead."""
+        bucket = self._bucket
         stored = bucket._stored_key(self._key)
-        terms = merged.read_choices, bucket._time(merged), 0, self._next_tag()
+        terms = options.read_choices, bucket._time(options), 0, self._next_tag()
         native = bucket._connection.native
         batch = native.look_up((bucket._name, stored), [command, stored, *names], terms)
         yield batch
@@ -109,7 +125,14 @@ class TypedKey:
         found, result = bucket._got(self._key, got), got.result()
         if result is not None or found._typed is None:
             self._check_bucket()
-        return found if result is None else self._parsed(result)
+        if result is not None:
+            answer = self._parsed(result)
+        elif command == _FIELD:
+            answer = self._content(found, {}).get(names[0])
+        else:
+            content = self._content(found, ())
+            answer = names[0] in content if names else len(content)
+        return answer if command == _FIELD else answer or None, got.strict
 
     def _parsed(self, result: bytes) -> bytes | int | None:
         """Decode a status and a reply in RESP2 (node/resp/execution/interpreter.h)."""
@@ -124,15 +147,12 @@ class TypedKey:
         return None if number < 0 else rest[:number]
 
     def _sizing(self, options: OptionArguments) -> Waits[int]:
-        answer = yield from self._asking(b"scard" if self._type == "set" else b"hlen", [], options)
-        if isinstance(answer, GetResult):
-            return len(self._content(answer, ()))
-        return cast(int, answer)
+        size = yield from self._asking(b"scard" if self._type == "set" else b"hlen", [], options)
+        return cast(int, size or 0)
 
     def _searching(self, name: bytes, options: OptionArguments) -> Waits[bool]:
         command = b"sismember" if self._type == "set" else b"hexists"
-        answer = yield from self._asking(command, [name], options)
-        return name in self._content(answer, ()) if isinstance(answer, GetResult) else bool(answer)
+        return (yield from self._asking(command, [name], options)) is not None
 
     def _check_bucket(self) -> None:
         if (conflict := self._bucket.properties.conflict) not in ("crdt", "strong"):
@@ -173,7 +193,9 @@ class SetBase(TypedKey):
 
     def _additions(self, members: Iterable[object]) -> list[steps.Step]:
         encoded = [self._member(each) for each in members]
-        self._decoded(encoded)  # a member that cannot be decoded would make every get fail
+        decoded = self._decoded(encoded)  # a member that cannot be decoded makes every get fail
+        if self._codec == json_codec:
+            json_codec.dump(list(decoded), self._key)  # a stored NaN can be removed, but not added
         return steps.add_members(encoded)
 
     def _decoded(self, members: Iterable[bytes]) -> frozenset[Any]:
@@ -231,8 +253,7 @@ class MapBase(TypedKey):
                 return KeyDict(fields)
             return {self._name_text(name): self._value(value) for name, value in fields.items()}
         name = steps.element("a field", field)
-        answer = yield from self._asking(b"dynakv.field", [name], options)
-        stored = self._content(answer, {}).get(name) if isinstance(answer, GetResult) else answer
+        stored = yield from self._asking(_FIELD, [name], options)
         return default if stored is None else self._value(stored)
 
 

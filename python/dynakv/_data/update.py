@@ -5,7 +5,6 @@ from __future__ import annotations
 import inspect
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
-from types import NoneType
 from typing import Generic, Literal, TypeVar, cast
 
 from dynakv import _core
@@ -19,22 +18,14 @@ from dynakv._common.exceptions import (
     QuorumUnavailable,
     RequestTimeout,
     StaleError,
-    UsageWarning,
 )
 from dynakv._common.expiry import NEVER, expiry_of
-from dynakv._common.log import warn
 from dynakv._common.options import OptionArguments
 from dynakv._common.portable import PortableGot
 from dynakv._common.sources import using
-from dynakv._data.requests import (
-    ATTEMPTS,
-    BACKOFF_MAX,
-    IF_CONTEXT,
-    OPTIONAL_IF_CONTEXT,
-    PLAIN,
-    STRONG_ATTEMPTS,
-    BucketBase,
-)
+from dynakv._data.conditions import IF_CONTEXT, OPTIONAL_IF_CONTEXT, PLAIN
+from dynakv._data.connection import BACKOFF_MAX
+from dynakv._data.requests import ATTEMPTS, STRONG_ATTEMPTS, BucketBase
 from dynakv._values.classes import for_update
 from dynakv._values.codecs import Codec
 from dynakv._values.items import merge_items
@@ -59,7 +50,7 @@ class Update(Generic[V]):
     """The attempts of one update."""
 
     value: V
-    _found: GetResult[V]
+    found: GetResult[V]
     _old: V | None
     _codec: Codec[V]
     _raw: bytes
@@ -106,12 +97,12 @@ class Update(Generic[V]):
         return self._bucket._start_get((self._key,), options, tag)
 
     def got(self, read: _core.Batch) -> GetResult[V]:
-        return self._bucket._got(self._key, read.take_get())
+        return self._bucket._seen(self._key, read)
 
     def take(self, read: Callable[[], GetResult[V]]) -> bool:
         """Keep the result of a read. Return False if another read is needed."""
         try:
-            self._found = read()
+            self.found = read()
         except (QuorumUnavailable, QuorumTimeout, RequestTimeout, StaleError) as error:
             if not self._allows_stale:
                 raise
@@ -119,7 +110,7 @@ class Update(Generic[V]):
             if isinstance(error, StaleError) and not self._leaves_session:
                 self._leaves_session = True
                 return False
-            self._found = self._absent()
+            self.found = self._absent()
         if self._allows_stale and not self._keeps_siblings():
             raise ConfigError(
                 'allow_stale needs a bucket with conflict="siblings"; elsewhere the write would '
@@ -127,22 +118,22 @@ class Update(Generic[V]):
             )
         return True
 
-    def apply(self, fn: Callable[[V | None], V]) -> None:
-        """Begin an attempt."""
+    def apply(self, fn: Callable[[V | None], V]) -> bool:
+        """Begin an attempt. Return False if there is nothing to write."""
         with using(self._bucket._connection.sources):
             value = fn(self._old_value())
         if inspect.iscoroutine(value):
             value.close()
             raise ArgumentTypeError("an async function needs the update of connect_async()")
-        self._begin(value)
+        return self._begin(value)
 
-    async def apply_async(self, fn: Callable[[V | None], V | Awaitable[V]]) -> None:
+    async def apply_async(self, fn: Callable[[V | None], V | Awaitable[V]]) -> bool:
         """The same for a function that may be async."""
         value = fn(self._old_value())
-        self._begin(cast(V, await value if inspect.isawaitable(value) else value))
+        return self._begin(cast(V, await value if inspect.isawaitable(value) else value))
 
     def _old_value(self) -> V | None:
-        found = self._found
+        found = self.found
         self._old = found.resolve(self._resolver).value if found.exists else None
         self._codec = for_update(self._bucket._codec, found.siblings, self._old)
         return self._old
@@ -154,18 +145,20 @@ class Update(Generic[V]):
         absent._context = _core.empty_context(bucket._name, bucket._stored_key(self._key))
         return absent
 
-    def _begin(self, value: V) -> None:
+    def _begin(self, value: V) -> bool:
+        if value is None and not self.found.exists:
+            return False
+        if value is None and self._old is not None:
+            raise ArgumentTypeError(
+                f"the function of update() returned None for {self._key[:100]!r}, so nothing was "
+                "written; return the new value, or call delete()"
+            )
         self._attempt += 1
         self.value = value
         self._raw = checked_value(self._codec.dump(value, self._key))
-        if value is None and not isinstance(self._old, (str, bytes, int, float, NoneType)):
-            warn(
-                f"the function of update() returned None, which replaces the value of "
-                f"{self._key[:100]!r}; return the new value, or call delete()",
-                UsageWarning,
-            )
         is_safe = self._allows_stale or self._loses_nothing()
         self._may_skip_condition = is_safe and self._keeps_siblings()
+        return True
 
     def _may_yield_early(self) -> bool:
         """Whether a conflict may end in a sibling before the timeout."""
@@ -173,20 +166,20 @@ class Update(Generic[V]):
             return self._may_skip_condition
         # A union would bring back what the function has removed. It may have changed its argument.
         load = cast("Codec[Iterable[object]]", self._bucket._codec).load
-        old = [item for each in self._found.siblings for item in load(each.raw, self._key)]
+        old = [item for each in self.found.siblings for item in load(each.raw, self._key)]
         new = list(cast("Iterable[object]", self.value))
         return len(union([Sibling(new), Sibling(old)])) == len(union([Sibling(new)]))
 
     def _loses_nothing(self) -> bool:
         """Whether the resolver will keep all of a value that the read has missed."""
-        if not self._found.answered:
+        if not self.found.answered:
             return False
         if self._resolver is union:  # of two dicts, it keeps only one value for each key
             return isinstance(self.value, (list, tuple, set, frozenset))
         return self._resolver is merge_items
 
     def start_write(self, tag: int, *, as_sibling: bool = False) -> _core.Batch:
-        found = self._found
+        found = self.found
         condition = OPTIONAL_IF_CONTEXT if self._may_skip_condition else IF_CONTEXT
         if as_sibling or isinstance(found._got, PortableGot):
             condition = PLAIN
@@ -201,7 +194,7 @@ class Update(Generic[V]):
 
     def may_add_sibling(self, error: DynakvError) -> bool:
         """Whether the value may be written without the condition that has failed."""
-        may_be_stale = self._reads_one_owner and not self._found.strict
+        may_be_stale = self._reads_one_owner and not self.found.strict
         is_last_resort = self._is_last() and self._resolver is not None and not may_be_stale
         if not self._may_skip_condition and not (is_last_resort and self._keeps_siblings()):
             return False
@@ -212,7 +205,7 @@ class Update(Generic[V]):
         if self._attempts is ATTEMPTS and self._resolver_may_drop_edit():
             return False
         # Without a concurrent value, the conflict was a delete, which a sibling would undo.
-        read = {each.dot for each in self._found.siblings}
+        read = {each.dot for each in self.found.siblings}
         return any(each.dot not in read for each in error.result.siblings)
 
     def _resolver_may_drop_edit(self) -> bool:
@@ -221,10 +214,10 @@ class Update(Generic[V]):
         return is_built_in and self._resolver is not merge_counters and not self._may_yield_early()
 
     def wrote(self, write: _core.Batch) -> PutResult:
-        return self._bucket._wrote(self._key, write)
+        return self._bucket._wrote((self._key, self._raw), write, has_kept=True)
 
     def result(self, wrote: PutResult) -> GetResult[V]:
-        found, expiry = self._found, self._expiry
+        found, expiry = self.found, self._expiry
         if expiry is None:
             at_ms = found._expires_at_ms
         else:  # an estimate: the coordinator's clock sets the stored time

@@ -3,65 +3,156 @@
 from __future__ import annotations
 
 import math
-from typing import Any, Self
+from collections.abc import Generator
+from typing import Any, Generic, TypeVar
 
 from dynakv import _core
-from dynakv._common.arguments import Key, encode_key
+from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
+from dynakv._common.exceptions import DynakvError
 from dynakv._common.expiry import NEVER
 from dynakv._common.lifecycle import check_not_forked
+from dynakv._common.log import log_warning
+from dynakv._common.options import RequestOptions
+from dynakv._data.async_results import AsyncResults
+from dynakv._data.connection import NextTag, no_tag
+from dynakv._data.loop import Wakeup
 from dynakv._data.requests import BucketBase
+from dynakv._data.strong_requests import Waits
 from dynakv._values.results import GetResult
+
+V = TypeVar("V")
 
 _MILLISECOND = 0.001
 
 
-class Watch:
-    """The state of one iteration over a key. On exit, its registrations are removed."""
+class Watch(Generic[V]):
+    """The state of one iteration over a key.
 
-    def __init__(self, bucket: BucketBase[Any], key: Key, interval: float) -> None:
-        self._connection = bucket._connection
-        self._name = bucket._name, bucket._stored_key(encode_key(key))
-        self._interval = interval
+    `close` may run in another thread. It sets its flag before it ends the pending batch, and the
+    iteration starts a batch before it checks the flag, so one of them ends that batch.
+    """
+
+    def __init__(
+        self, bucket: BucketBase[V], key: Key, every: Seconds, options: RequestOptions
+    ) -> None:
+        self._bucket, self._key, self._options = bucket, encode_key(key), options
+        self.connection = bucket._connection
+        self._interval = as_seconds("every", every)
         self._id = 0
         self._version: object = None
         self._generation = _core.fork_generation()
+        self._read: _core.Batch | None = None
+        self._is_failing = self._is_closed = False
 
-    def is_new(self, found: GetResult[Any]) -> bool:
+    def steps(self, next_tag: NextTag) -> Generator[_core.Batch | GetResult[V], None, None]:
+        """Yield each new state, and between them the batches that the caller must wait for."""
+        try:
+            while not self._is_closed:
+                found = yield from self._reading(next_tag())
+                if found is not None and self._is_new(found):
+                    yield found
+                if not self._is_closed:
+                    yield from self._waiting(found, next_tag())
+        finally:
+            self.unregister()
+
+    def close(self) -> None:
+        """End the iteration, and the batch for which it waits."""
+        self._is_closed = True
+        if (read := self._read) is not None:
+            read.cancel()
+        self._end_wait()
+
+    def unregister(self) -> None:
+        """Remove the registrations, and end the present wait. The next one registers again."""
+        self._end_wait()
+        self._id = 0
+
+    def _end_wait(self) -> None:
+        if watch_id := self._id:
+            _core.end_watch(self.connection.native, watch_id)
+
+    def _reading(self, tag: int) -> Waits[GetResult[V] | None]:
+        """Return None during an outage, and after `close`."""
+        bucket = self._bucket
+        batch = self._read = bucket._start_peek((self._key,), self._options, tag)
+        if not self._is_closed:
+            yield batch
+        self._read = None
+        if self._is_closed:
+            return None
+        try:
+            found = bucket._got(self._key, batch.take_get())
+        except DynakvError as error:
+            if not error.retryable:
+                raise
+            if not self._is_failing:
+                log_warning(f"a watch in bucket {bucket.name!r} waits for the cluster: {error}")
+            self._is_failing = True
+            return None
+        self._is_failing = False
+        bucket._hand_over((found,))
+        return found
+
+    def _is_new(self, found: GetResult[Any]) -> bool:
         """Whether the result differs from the previous one."""
         # The context would miss deletes and expiry.
         version = frozenset(each.dot for each in found.siblings), found.exists and found._typed
         previous, self._version = self._version, version
         return version != previous
 
-    def start_wait(self, found: GetResult[Any], tag: int) -> _core.Batch:
-        """Return a batch that is done when `found` may be out of date."""
+    def _waiting(self, found: GetResult[Any] | None, tag: int) -> Waits[None]:
+        """Wait until `found` may be out of date."""
         check_not_forked(self._generation)
-        self._id = self._id or next(self._connection.numbers)
-        timeout = self._connection.time_left(self._valid_for(found))
-        wait = self._id, *self._name, self._interval, 0.0 if timeout == math.inf else timeout
-        return _core.await_change(self._connection.native, wait, tag)
+        self._id = self._id or next(self.connection.numbers)
+        valid_for = self._interval if found is None else self._valid_for(found)
+        timeout = self.connection.time_left(valid_for)
+        name = self._bucket._name, self._bucket._stored_key(self._key)
+        wait = self._id, *name, self._interval, 0.0 if timeout == math.inf else timeout
+        batch = _core.await_change(self.connection.native, wait, tag)
+        if not self._is_closed:
+            yield batch
 
     def _valid_for(self, found: GetResult[Any]) -> float:
         """Return the seconds after which a read is needed even if no owner reports a change."""
         # A read that fallbacks answered may have missed what the owners already hold.
-        is_reliable = found.strict and not self._connection.loses_notices
+        is_reliable = found.strict and not self.connection.loses_notices
         seconds = math.inf if is_reliable else self._interval
         expiry_ms = min({each._expires_at_ms for each in found.siblings} - {NEVER}, default=None)
         if expiry_ms is None:
             return seconds
         if expiry_ms <= found._read_at_ms:  # the node's clock is behind
             return min(seconds, self._interval)
-        left = expiry_ms / 1000 - self._connection.wall_clock()
+        left = expiry_ms / 1000 - self.connection.wall_clock()
         return min(seconds, max(left, 0) + _MILLISECOND)
 
-    def __enter__(self) -> Self:
-        return self
 
-    def __exit__(self, *_: object) -> None:
-        self.unregister()
+class Changes(Generator[GetResult[V], None, None]):
+    """The iterator of a blocking watch. Unlike a generator, it can be closed while it waits."""
 
-    def unregister(self) -> None:
-        """Remove the registrations, and end the present wait. The next one registers again."""
-        if self._id:
-            _core.end_watch(self._connection.native, self._id)
-        self._id = 0
+    def __init__(self, watch: Watch[V]) -> None:
+        self._watch, self._steps = watch, watch.steps(no_tag)
+
+    def send(self, value: None, /) -> GetResult[V]:
+        while isinstance(step := next(self._steps), _core.Batch):
+            try:
+                self._watch.connection.wait_for_change(step)
+            except BaseException:
+                self.close()
+                raise
+        return step
+
+    def throw(self, kind: Any, error: Any = None, trace: Any = None, /) -> GetResult[V]:
+        self._watch.close()
+        raise error if isinstance(error, BaseException) else kind
+
+
+class AsyncChanges(AsyncResults[GetResult[V]]):
+    """The iterator of an async watch."""
+
+    def __init__(self, watch: Watch[V], wakeup: Wakeup) -> None:
+        super().__init__(wakeup, watch.steps(wakeup.next_tag), on_cancel=watch.unregister)
+        self._watch = watch
+
+    async def aclose(self) -> None:
+        self._watch.close()

@@ -8,7 +8,6 @@ import thus tells a key that was interrupted from one that was resolved.
 
 from __future__ import annotations
 
-import time
 import warnings
 from collections import Counter, defaultdict
 from collections.abc import Iterable
@@ -27,8 +26,9 @@ from dynakv._backup.containers import Content
 from dynakv._backup.requests import Requests
 from dynakv._common.expiry import Expiry, as_datetime
 from dynakv._common.names import name_bytes
+from dynakv._data.conditions import IF_ABSENT, OVERWRITE
 from dynakv._data.key_operations import KeyOperations
-from dynakv._data.requests import IF_ABSENT, OVERWRITE, PART
+from dynakv._data.requests import PART
 from dynakv._data.size_estimate import SizeEstimate
 from dynakv._data.steps import ALWAYS, ONLY_IF_ABSENT
 from dynakv._import.records import Record
@@ -169,7 +169,7 @@ class Importer:
                 overwrite=self._condition == OVERWRITE,
             )
         ttl, at_ms = record.expiry
-        at_ms = int((time.time() + ttl) * 1000) if ttl else at_ms
+        at_ms = int((self._client._connection.wall_clock() + ttl) * 1000) if ttl else at_ms
         elements = elements_of(content_type, self._values_of(record))
         self._loaders[name].add(Content(record.key, KINDS[content_type], at_ms, elements))
 

@@ -44,7 +44,7 @@ def compact_json(value: Any) -> str:
     if isinstance(value, Number):
         return value
     if isinstance(value, dict):
-        fields = (f"{compact_json(name)}:{compact_json(value[name])}" for name in sorted(value))
+        fields = (f"{compact_json(name)}:{compact_json(value[name])}" for name in value)
         return "{" + ",".join(fields) + "}"
     if isinstance(value, list):
         return "[" + ",".join(map(compact_json, value)) + "]"

@@ -8,7 +8,6 @@ key is replaced or deleted only if it still holds what the source had in an earl
 from __future__ import annotations
 
 import sqlite3
-import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import islice
@@ -50,6 +49,7 @@ class RedisCopy:
         overwrite: bool,
     ) -> None:
         self._source, self._target, self._ledger = source, target, ledger
+        source.wall_clock = target._client._connection.wall_clock
         self._overwrite = overwrite
         self._pass = 0
         self._is_settled = False
@@ -169,7 +169,7 @@ class RedisCopy:
         """Compare a key with the target, and note the outcome unless it is to be written."""
         if held is None:
             margin_ms = _EXPIRY_TOLERANCE_MS if self._pass > 1 else 0  # it may expire first here
-            return not 0 < key.expires_at_ms <= time.time() * 1000 + margin_ms
+            return not 0 < key.expires_at_ms <= self._source.wall_clock() * 1000 + margin_ms
         is_on_time = abs(held.expires_at_ms - key.expires_at_ms) <= _EXPIRY_TOLERANCE_MS
         if is_on_time and held.type == key.type and held.digest() == digest:
             self._note(key.key, None, digest)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, NamedTuple
 from urllib.parse import unquote, urlsplit
@@ -123,6 +123,8 @@ class RedisSource:
         self._redis, self._connection, self.name = redis, connection, name
         self.database: int = connection.db
         self.warnings: list[str] = []
+        self.wall_clock: Callable[[], float] = time.time
+        """Turns a TTL into an expiry time. A copy sets it to the time of its target."""
         self._can_measure = self._has_field_expiry = True
 
     def check(self) -> int:
@@ -251,7 +253,7 @@ class RedisSource:
 
     def _describe(self, keys: list[bytes]) -> list[SourceKey]:
         replies = self._ask([(command, key) for key in keys for command in ("TYPE", "PTTL")])
-        now_ms = int(time.time() * 1000)
+        now_ms = int(self.wall_clock() * 1000)
         found = [
             SourceKey(
                 key,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import math
-import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 
@@ -24,10 +23,10 @@ _KEY_BYTES_MAX = 32 << 20  # more than a node accepts for the siblings of one ke
 _VALUE_OVERHEAD_BYTES = 512
 
 
-def _end_ms(record: Record) -> float:
+def _end_ms(record: Record, now: float) -> float:
     """Return when a record would expire if it were written now."""
     ttl, at_ms = record.expiry
-    return (time.time() + ttl) * 1000 if ttl else at_ms or math.inf
+    return (now + ttl) * 1000 if ttl else at_ms or math.inf
 
 
 @contextmanager
@@ -81,7 +80,7 @@ class ValueChoice:
     def of(self, records: Iterable[Record]) -> list[Record]:
         """Return the distinct, unexpired values that a key is to have."""
         values: dict[tuple[bytes, str, int], Record] = {}
-        size = 0
+        size, now = 0, self._client._connection.wall_clock()
         for record in records:
             if values and self._repeated != "siblings":
                 self.dropped += 1
@@ -91,23 +90,22 @@ class ValueChoice:
                 size = 0
             same = record.value, record.content_type, record.rest
             size += 0 if same in values else len(record.value) + _VALUE_OVERHEAD_BYTES
-            values[same] = max(record, values.get(same, record), key=_end_ms)
+            values[same] = max(record, values.get(same, record), key=lambda it: _end_ms(it, now))
             if size > _KEY_BYTES_MAX and len(values) > 1:
                 if not self._keeps_one_value(record.bucket):
                     with about(record):
                         raise TooManySiblings
-                kept = self._live(values.values())
+                kept = self._live(values.values(), now)
                 values = {(each.value, each.content_type, each.rest): each for each in kept}
                 size = 0
-        return self._live(values.values())
+        return self._live(values.values(), now)
 
     def _keeps_one_value(self, bucket: str) -> bool:
         return self._client.bucket(bucket).properties.conflict != "siblings"
 
-    def _live(self, values: Iterable[Record]) -> list[Record]:
+    def _live(self, values: Iterable[Record], now: float) -> list[Record]:
         """Return the unexpired values; in a bucket without siblings, only the last."""
-        now_ms = time.time() * 1000
-        live = [each for each in values if each.expiry.ttl or _end_ms(each) > now_ms]
+        live = [each for each in values if each.expiry.ttl or _end_ms(each, now) > now * 1000]
         if len(live) > 1 and self._keeps_one_value(live[0].bucket):
             self.dropped += len(live) - 1
             return [max(reversed(live), key=lambda each: each.line)]

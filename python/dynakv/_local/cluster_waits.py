@@ -11,7 +11,7 @@ from dynakv._admin.member_changes import missing_moves
 from dynakv._client.client import Client
 from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
 from dynakv._common.clock import monotonic
-from dynakv._common.exceptions import ConfigError, DynakvError, RequestTimeout
+from dynakv._common.exceptions import BatchError, ConfigError, DynakvError, RequestTimeout
 from dynakv._local.cluster_faults import ClusterFaults
 from dynakv._server.status import NodeStatus, equal_ago_of_pairs
 from dynakv._values.results import GetResult
@@ -67,14 +67,17 @@ def differing(client: Client, bucket: str, keys: Sequence[bytes]) -> list[bytes]
 
     The read repairs what differs, so that a later one can find them equal.
     """
-    outcomes = client.bucket(bucket).get_many(
-        keys,
-        r="all",
-        sloppy=False,
-        read_repair="background",
-        explain=True,
-        timeout=READ_TIMEOUT,
-    )
+    try:
+        outcomes = client.bucket(bucket).get_many(
+            keys,
+            r="all",
+            sloppy=False,
+            read_repair="background",
+            explain=True,
+            timeout=READ_TIMEOUT,
+        )
+    except BatchError as error:
+        outcomes = error.results
     return [key for key in keys if not _owners_are_equal(outcomes[key])]
 
 

@@ -13,8 +13,8 @@ from dynakv._client.opening import Terms
 from dynakv._client.simulated import running_connector
 from dynakv._common.exceptions import DynakvError, NoNodesAvailable
 from dynakv._common.options import native_attempts
+from dynakv._data.connection import Connection
 from dynakv._data.flows import Flow
-from dynakv._data.requests import Connection
 from dynakv._data.scopes import is_in_scope
 from dynakv._sim.event_loop import SimulationError, SimWakeup, running_sim_loop
 from dynakv._sim.sim_client import AsyncSimClient, SimClient
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 _CONNECT_TIME = 0.02  # virtual seconds in which a new client has dialled
 # A client of `Simulation.client` is one session. Its number is beyond those of other flows.
-_FLOW = Flow(lambda _: None, 1 << 62, is_implicit=True)
+_FLOW_NUMBER = 1 << 62
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -59,8 +59,8 @@ class Connections:
         if name not in self.named:
             is_new = name not in self._sim._hosts.clients
             client = self.named[name] = self._blocking(name, Terms(prefer=prefer))
-            scoped = client._flow
-            client._flow = lambda: scoped() if is_in_scope() else _FLOW
+            scoped, own = client._flow, Flow(lambda _: None, _FLOW_NUMBER, is_implicit=True)
+            client._flow = lambda: scoped() if is_in_scope() else own
             if is_new:
                 self._sim.run_for(_CONNECT_TIME)
         return self.named[name]
@@ -86,12 +86,13 @@ class Connections:
         terms.check_preference(self._sim.layout)
         client = self._blocking(self._unused_name(), terms)
         end = self._sim.now + terms.connect_timeout
-        while True:
+        while terms.waits:
             self._sim.run_for(_CONNECT_TIME)
             batch = ask_any_node(client._connection.native, terms.connect_timeout, 0)
             batch.wait()
             if self._has_connected(batch, end):
-                return client
+                break
+        return client
 
     async def connect_async(self, terms: Terms) -> AsyncSimClient:
         """Do what `dynakv.connect_async` does, with a new client."""
@@ -99,12 +100,13 @@ class Connections:
         end = self._sim.now + terms.connect_timeout
         client = await self.client_async(self._unused_name(), terms)
         native, wakeup = client._connection.native, client._wakeup
-        while True:
+        while terms.waits:
             batch = ask_any_node(native, terms.connect_timeout, wakeup.next_tag())
             await wakeup.finished(batch)
             if self._has_connected(batch, end):
-                return client
+                break
             await asyncio.sleep(_CONNECT_TIME)
+        return client
 
     def _has_connected(self, batch: _core.Batch, end: float) -> bool:
         (answer,) = batch.take_statuses()
@@ -135,7 +137,6 @@ class Connections:
             terms.options.timeout_s or sim._setup.timeout,
             terms.window,
             pause=sim._pause,
-            wall_clock=sim.time,
             sources=sim._sources,
             numbers=sim._numbers,
             loses_notices=sim._setup.is_hostile,

@@ -15,7 +15,7 @@ from dynakv._common.exceptions import ConfigError, DynakvError
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Context
-from dynakv._data.requests import context_and_condition
+from dynakv._data.conditions import context_and_condition
 from dynakv._values.results import GetResult, PutResult
 
 T = TypeVar("T")
@@ -106,7 +106,7 @@ class SimClient(Client):
         merged = self._merged(options)
         encoded = encode_key(key)
         batch = self._start_get((encoded,), merged, 0)
-        return Pending(batch, lambda: self._got(encoded, batch.take_get()))
+        return Pending(batch, lambda: self._seen(encoded, batch))
 
     def start_put(
         self,
@@ -128,7 +128,7 @@ class SimClient(Client):
         encoded = encode_key(key)
         items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
         batch = self._start_put(items, self._merged(options), 0, context, condition, expiry)
-        return Pending(batch, lambda: self._wrote(encoded, batch))
+        return Pending(batch, lambda: self._wrote(items[0], batch))
 
 
 class AsyncSimClient(AsyncClient):

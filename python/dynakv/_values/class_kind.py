@@ -1,4 +1,4 @@
-"""What all codecs of one class share: its converter, and the warnings that it has issued."""
+"""What all codecs of one class share: its converter, and whether it has warned of aliases."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ import functools
 from collections.abc import Iterator
 from typing import Annotated, Any, Literal, get_args, get_origin
 
-from dynakv._common.escapes import printable
 from dynakv._common.exceptions import ArgumentTypeError, UsageWarning
 from dynakv._common.log import warn
 from dynakv._values.converter import Converter
@@ -15,10 +14,6 @@ from dynakv._values.dataclass_json import DataclassJson
 from dynakv._values.msgspec_json import MsgspecJson
 from dynakv._values.pydantic_json import PydanticJson, is_adapter
 from dynakv._values.records import is_model, is_struct, is_typed_dict
-
-_NAMES_SHOWN = 20
-# Stored data can have any number of unknown fields, and each of them is named only once.
-_NAMES_REMEMBERED = 1000
 
 
 def is_type(given: object) -> bool:
@@ -44,7 +39,6 @@ class ClassKind:
         # A subclass would lose its own fields.
         self.exact_class = hint if isinstance(hint, type) and not is_typed_dict(hint) else None
         self._has_warned_of_aliases = False
-        self._named: set[str] = set()
 
     def warn_of_aliases(self) -> None:
         if self._has_warned_of_aliases or not self.converter.unaliased:
@@ -56,23 +50,6 @@ class ClassKind:
             UsageWarning,
         )
         self._has_warned_of_aliases = True
-
-    def warn_of_lost(self, names: list[str], *, was_asked_to_keep: bool) -> None:
-        names = [name for name in names if name not in self._named]
-        if not names or len(self._named) >= _NAMES_REMEMBERED:
-            return
-        shown = ", ".join(printable(name[:200]) for name in names[:_NAMES_SHOWN])
-        advice = (
-            "it cannot tell where they belong in the new value, or they may be out of date"
-            if was_asked_to_keep
-            else "to keep them, use dynakv.class_codec(cls, keep_unknown_fields=True) as the codec"
-        )
-        more = f" and {len(names) - _NAMES_SHOWN} more" * (len(names) > _NAMES_SHOWN)
-        warn(
-            f"update drops stored fields that {self.name} does not have: {shown}{more}; {advice}",
-            UsageWarning,
-        )
-        self._named.update(names[:_NAMES_REMEMBERED])
 
     @staticmethod
     def _converter_of(hint: Any) -> Converter:

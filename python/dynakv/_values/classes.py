@@ -12,12 +12,13 @@ from contextlib import suppress
 from types import UnionType
 from typing import Any, Protocol, TypeAlias, TypeVar
 
+from dynakv._common.escapes import printable
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._values import stored
 from dynakv._values.class_kind import ClassKind, is_type, kind_of
-from dynakv._values.codecs import Codec, json_codec
+from dynakv._values.codecs import Codec, json_codec, json_member, lenient_json
 from dynakv._values.read_back import first_difference
-from dynakv._values.rewrite import Rewrite
+from dynakv._values.rewrite import Rewrite, unknown_fields
 from dynakv._values.siblings import Sibling, write_order
 
 V = TypeVar("V")
@@ -25,6 +26,7 @@ V_co = TypeVar("V_co", covariant=True)
 
 # What the libraries and the application's validators raise besides ValueError.
 _MISFITS = (TypeError, AssertionError, RecursionError)
+_NAMES_SHOWN = 20
 
 
 class _Adapter(Protocol[V_co]):
@@ -36,7 +38,7 @@ class _Adapter(Protocol[V_co]):
 ClassLike: TypeAlias = type[V] | _Adapter[V] | UnionType
 
 
-def class_codec(cls: ClassLike[V], *, keep_unknown_fields: bool = False) -> Codec[V]:
+def class_codec(cls: ClassLike[V], *, keep_unknown_fields: bool = True) -> Codec[V]:
     """Return the codec that stores instances of a class as JSON.
 
     Passing the class itself as a bucket's ``codec`` has the same effect as the default options.
@@ -47,8 +49,8 @@ def class_codec(cls: ClassLike[V], *, keep_unknown_fields: bool = False) -> Code
         A dataclass, a `TypedDict`, a pydantic model or `TypeAdapter`, a msgspec struct, or a type
         such as ``list[A]`` or ``A | B``.
     keep_unknown_fields : bool
-        Whether `Bucket.update` keeps the stored fields that the class does not have. By default it
-        drops them, and issues a `UsageWarning`.
+        Whether a write that is based on a read keeps the stored fields that the class does not
+        have. Pass False to retire a field.
 
     Raises
     ------
@@ -62,9 +64,12 @@ def class_codec(cls: ClassLike[V], *, keep_unknown_fields: bool = False) -> Code
     ... class User:
     ...     city: str
     >>> _ = kv.bucket("people").put("ann", b'{"city":"Oslo","phone":"123"}')
-    >>> users = kv.bucket("people", codec=dynakv.class_codec(User, keep_unknown_fields=True))
+    >>> users = kv.bucket("people", codec=User)
     >>> users.update("ann", lambda user: User("Rome")).siblings[0].raw
     b'{"city":"Rome","phone":"123"}'
+    >>> users = kv.bucket("people", codec=dynakv.class_codec(User, keep_unknown_fields=False))
+    >>> users.update("ann", lambda user: user).siblings[0].raw
+    b'{"city":"Rome"}'
     """
     if not isinstance(keep_unknown_fields, bool):
         raise ArgumentTypeError(
@@ -81,20 +86,51 @@ def as_codec(given: Codec[V] | ClassLike[V]) -> Codec[V]:
     return class_codec(given) if is_type(given) else given  # type: ignore[arg-type, return-value]
 
 
+def is_json(codec: Codec[Any]) -> bool:
+    """Whether it is `json_codec` or the codec of a class."""
+    return codec.encode is json_codec.encode or _functions_of(codec) is not None
+
+
 def is_class_codec(codec: Codec[Any] | None) -> bool:
     return _functions_of(codec) is not None
+
+
+def keeps_unknown_fields(codec: Codec[Any]) -> bool:
+    functions = _functions_of(codec)
+    return functions is not None and functions.keeps_unknown
 
 
 def for_members(codec: Codec[V]) -> Codec[V]:
     """Return the codec for the members of a set, whose bytes are their identity."""
     functions = _functions_of(codec)
-    return dataclasses.replace(codec, encode=functions.encode_member) if functions else codec
+    encode = functions.encode_member if functions else json_member
+    return dataclasses.replace(codec, encode=encode) if is_json(codec) else codec
 
 
-def without_warnings(codec: Codec[V]) -> Codec[V]:
+def for_merged(codec: Codec[V]) -> Codec[V]:
     """Return the codec for a value that is checked but not stored."""
     functions = _functions_of(codec)
-    return dataclasses.replace(codec, encode=functions.encode_quietly) if functions else codec
+    encode = functions.encode_quietly if functions else lenient_json
+    return dataclasses.replace(codec, encode=encode) if is_json(codec) else codec
+
+
+def with_unknown_fields(
+    codec: Codec[Any], key: bytes, raw: bytes, olds: Sequence[bytes]
+) -> bytes | None:
+    """Return an encoded value with the unknown fields of the old ones; None if they have none.
+
+    Raises
+    ------
+    ConfigError
+        Some field has no place in the new value.
+    """
+    functions = _functions_of(codec)
+    assert functions is not None
+    forms = [form for form in map(functions.foreign_form, olds) if form is not None]
+    if not unknown_fields(functions.kind.converter, forms):
+        return None
+    over = dataclasses.replace(codec, encode=functools.partial(functions.encode_over, forms))
+    return over.dump(codec.load(raw, key), key)
 
 
 def for_update(codec: Codec[V], siblings: Sequence[Sibling[V]], old: object) -> Codec[V]:
@@ -124,12 +160,23 @@ def _functions_of(codec: Codec[Any] | None) -> _ClassJson | None:
     return encoder if isinstance(encoder, _ClassJson) and encoder is decoder else None
 
 
+def _without_place(names: list[str]) -> str:
+    shown = ", ".join(printable(name[:200]) for name in names[:_NAMES_SHOWN])
+    more = f" and {len(names) - _NAMES_SHOWN} more" * (len(names) > _NAMES_SHOWN)
+    return (
+        f"the stored value has fields that the class lacks, and their place in the new value is "
+        f"unclear: {shown}{more}; nothing was written; remove items of a list and add others in "
+        "separate writes, change an item in place within update(), or drop the fields with "
+        "class_codec(cls, keep_unknown_fields=False)"
+    )
+
+
 @dataclasses.dataclass(frozen=True)
 class _ClassJson:
     """The functions of a class's codec. Unlike its converter, they can be pickled."""
 
     cls: Any
-    keeps_unknown: bool = False
+    keeps_unknown: bool
 
     @functools.cached_property
     def kind(self) -> ClassKind:
@@ -167,14 +214,25 @@ class _ClassJson:
             rewrite = Rewrite(kind.converter, olds, keeps_unknown=keeps, is_fresh=is_fresh)
             with suppress(ValueError, LookupError, *_MISFITS):
                 raw = self._checked(value, rewrite.of(value, written))
-                omits_aliases = rewrite.omits_aliases
+                omits_aliases, lost = rewrite.omits_aliases, rewrite.lost_fields()
                 break
         else:
             raw, omits_aliases = self._checked(value, written), True
-        kind.warn_of_lost(rewrite.lost_fields(), was_asked_to_keep=keeps)
+            lost = unknown_fields(kind.converter, olds)
+        if keeps and lost:
+            raise ValueError(_without_place(lost))
         if omits_aliases:
             kind.warn_of_aliases()
         return raw
+
+    def foreign_form(self, raw: bytes) -> stored.Stored | None:
+        """Return the tree of stored JSON, unless a put would write just that or cannot read it."""
+        converter = self.kind.converter
+        with suppress(ValueError, *_MISFITS):
+            value = converter.load(raw)
+            if converter.dump(value) != raw:
+                return stored.read(converter, value, raw)
+        return None
 
     def would_write(self, sibling: Sibling[Any]) -> bool:
         """Whether a put of the sibling's value would store exactly the sibling's bytes."""

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
@@ -127,15 +129,41 @@ def _encode_str(value: object) -> bytes:
     return value.encode()
 
 
-def _encode_json(value: Any) -> bytes:
+# A key that `json` may have made from a number, a bool or None.
+_CONVERTED_KEY = re.compile(r'"(?:-?\d[\d.e+-]*|true|false|null)":')
+
+
+def _json_text(value: Any, **form: Any) -> str:
     try:
-        text = json.dumps(value, ensure_ascii=False, separators=(",", ":"), sort_keys=True)
+        return json.dumps(value, ensure_ascii=False, separators=(",", ":"), **form)
     except TypeError as error:
         raise ArgumentTypeError(
             f"values in this bucket must be JSON-serializable: {error}; use dict, list, str, "
             "numbers, bool and None"
         ) from error
+
+
+def _encode_json(value: Any) -> bytes:
+    text = _json_text(value, allow_nan=False)
+    if _CONVERTED_KEY.search(text):
+        json.loads(text, object_pairs_hook=_refuse_repeated_keys)
     return text.encode()
+
+
+def _refuse_repeated_keys(pairs: list[tuple[str, Any]]) -> None:
+    if len(dict(pairs)) < len(pairs):
+        ((name, _),) = Counter(name for name, _ in pairs).most_common(1)
+        raise ValueError(f"two keys of a dict are both written as {name!r}")
+
+
+def lenient_json(value: Any) -> bytes:
+    """Encode a value that was read, and may therefore have NaN or an infinity."""
+    return _json_text(value).encode()
+
+
+def json_member(value: Any) -> bytes:
+    """Return the bytes that identify a member of a stored set. They must never change."""
+    return _json_text(value, sort_keys=True).encode()
 
 
 bytes_codec: Codec[bytes] = Codec("bytes", "", _encode_bytes, bytes)

@@ -20,7 +20,7 @@ from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin, 
 from uuid import UUID
 
 from dynakv._common.exceptions import ArgumentTypeError
-from dynakv._values.codecs import json_codec
+from dynakv._values.codecs import json_member
 from dynakv._values.converter import Converter
 from dynakv._values.records import is_typed_dict
 
@@ -45,7 +45,7 @@ class DataclassJson(Converter):
         return json.dumps(to_data(value), ensure_ascii=False, separators=(",", ":")).encode()
 
     def dump_member(self, value: Any) -> bytes:
-        return json_codec.encode(to_data(value))
+        return json_member(to_data(value))
 
     def load(self, raw: bytes) -> Any:
         return self._read(json.loads(raw), "")

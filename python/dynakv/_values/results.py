@@ -11,18 +11,24 @@ from dynakv import _core
 from dynakv._common.exceptions import (
     NotFound,
     SiblingsError,
-    UsageWarning,
     ValueTooLarge,
     WrongType,
 )
 from dynakv._common.expiry import NEVER, as_datetime, latest
 from dynakv._common.explain import Explain
-from dynakv._common.log import warn
 from dynakv._common.portable import PortableGot, PortableWrote, no_resolver, portable
 from dynakv._core import Context
-from dynakv._values.classes import is_class_codec, without_warnings
+from dynakv._values.classes import for_merged, is_json, keeps_unknown_fields
 from dynakv._values.codecs import Codec
-from dynakv._values.siblings import NOT_DECODED, Dot, Sibling, expiry_field, without_reordered
+from dynakv._values.read_memory import Raws, read_memory
+from dynakv._values.siblings import (
+    NOT_DECODED,
+    Dot,
+    Sibling,
+    expiry_field,
+    raws_of,
+    without_reordered,
+)
 
 V = TypeVar("V")
 
@@ -55,7 +61,7 @@ _CONTAINER_CODEC: Codec[Any] = Codec("set or map", "", _has_no_single_value, _ha
 
 
 class GetResult(Generic[V]):
-    """The result of a read: no value, one value, or several siblings.
+    """The result of a read: no value, one value, or several siblings. It is true if it `exists`.
 
     Attributes
     ----------
@@ -96,7 +102,7 @@ class GetResult(Generic[V]):
         The value's expiry time in UTC, or the latest one if there are siblings. None if there is no
         value or it is permanent.
     ttl : float or None
-        Seconds from this read until `expires_at`, by the client's clock.
+        Seconds from this read until `expires_at`, by the cluster's time.
     """
 
     __slots__ = (
@@ -182,13 +188,7 @@ class GetResult(Generic[V]):
         return self._is_single() or bool(self.siblings)
 
     def __bool__(self) -> bool:
-        # Programs rely on this to tell a result from None.
-        if not self.exists:
-            warn(
-                "a GetResult is true even if its key has no value; test result.exists instead",
-                UsageWarning,
-            )
-        return True
+        return self.exists
 
     @property
     def in_conflict(self) -> bool:
@@ -202,7 +202,7 @@ class GetResult(Generic[V]):
             if fields and not fields[0][0] and self._typed and self._typed[0] in CONTAINER_TYPES:
                 codec = _CONTAINER_CODEC
             siblings = tuple(Sibling._from_core(field, key, codec) for field in fields)
-            if len(siblings) > 1 and is_class_codec(codec):
+            if len(siblings) > 1 and is_json(codec):
                 siblings = without_reordered(siblings)
             if self._raw is not None:
                 siblings[0]._raw, siblings[0]._value = self._raw, self._value
@@ -256,7 +256,18 @@ class GetResult(Generic[V]):
         if self._context is None:
             assert isinstance(self._got, _core.Got)
             self._context = self._got.context
+            if keeps_unknown_fields(self._codec):
+                read_memory().note(bytes(self._context), self._raws)
         return self._context
+
+    @property
+    def _raws(self) -> Raws:
+        only = self._raw or (isinstance(self._got, _core.Got) and self._got.only_value())
+        return (only,) if only else raws_of(self.siblings)
+
+    @property
+    def _has_sessions(self) -> bool:
+        return isinstance(self._got, _core.Got) and self._got.has_sessions
 
     @property
     def explain(self) -> Explain | None:
@@ -352,7 +363,7 @@ class GetResult(Generic[V]):
         if self._is_single() or len(self.siblings) == 1:
             return self
         value = self._reconciled(resolver or self._resolver)
-        raw = without_warnings(self._codec).dump(value, self._key)
+        raw = for_merged(self._codec).dump(value, self._key)
         return GetResult._made(self, value, raw, self.context, self._got, self._expires_at_ms)
 
     def _reconciled(self, resolver: Resolver[V] | None) -> V:

@@ -1,4 +1,4 @@
-"""Builds the JSON that an update stores: what was stored, with only the function's changes.
+"""Builds the JSON that replaces a stored value: what was stored, with only the caller's changes.
 
 Each part of the new value has *origins*: the parts of the old siblings that it continues. The
 origin of a record is the same object if there is one, and otherwise what was stored in its place.
@@ -7,7 +7,7 @@ origin of a record is the same object if there is one, and otherwise what was st
 from __future__ import annotations
 
 import copy
-from collections.abc import Sequence, Set
+from collections.abc import Iterable, Sequence, Set
 from typing import Any
 
 from dynakv._values import documents
@@ -39,7 +39,6 @@ class Rewrite:
         self._names: dict[int, Path] = {}  # by the identity of a Field
         self._uses_aliases = False
         self._kept: set[Stored] = set()
-        self._dropped: set[Stored] = set()
         self._new_types: set[type] = set()
         for old in reversed(self._olds):
             self._note_objects(old)
@@ -52,16 +51,8 @@ class Rewrite:
 
     def lost_fields(self) -> list[str]:
         """Name the unknown fields that were dropped, except with a record that was removed."""
-        lost = set()
-        for old in self._every:
-            if old in self._kept:
-                keys = old.unknown.keys() & self._converter.computed(old.value)
-            elif old in self._dropped or type(old.value) in self._new_types:
-                keys = set(old.unknown)
-            else:
-                continue
-            lost |= {f"{old.label}.{key}".removeprefix(".") for key in keys}
-        return sorted(lost)
+        lost = (it for it in self._every if it not in self._kept)
+        return _names(self._converter, (it for it in lost if type(it.value) in self._new_types))
 
     def _note_objects(self, old: Stored) -> None:
         if old.parts is None:
@@ -125,11 +116,10 @@ class Rewrite:
                 made[key] = self._part(values.get(key), new[key], [])
             elif not _stays_absent(fields[key], values.get(key), new[key], origins):
                 made[self._name_of(fields[key])] = self._part(values.get(key), new[key], [])
-        for origin in origins:
-            (self._kept if self._keeps_unknown else self._dropped).add(origin)
-            if self._keeps_unknown:
-                left_out = made.keys() | self._converter.computed(value)  # those would be stale
-                made |= {key: it for key, it in origin.unknown.items() if key not in left_out}
+        for origin in origins if self._keeps_unknown else ():
+            self._kept.add(origin)
+            left_out = made.keys() | self._converter.computed(value)  # those would be stale
+            made |= {key: it for key, it in origin.unknown.items() if key not in left_out}
         if fields and origins:  # the order of a record's fields is no part of its value
             return {key: made[key] for key in origins[0].data if key in made} | made
         return made
@@ -142,6 +132,21 @@ class Rewrite:
             return field.paths[0][0]
         self.omits_aliases = self.omits_aliases or field.is_unaliased
         return field.written
+
+
+def unknown_fields(converter: Converter, olds: Sequence[Stored]) -> list[str]:
+    """Name what is stored in these values, and is neither read nor computed by their class."""
+    return _names(converter, (part for old in olds for part in old.walk()))
+
+
+def _names(converter: Converter, parts: Iterable[Stored]) -> list[str]:
+    names = {
+        f"{part.label}.{key}".removeprefix(".")
+        for part in parts
+        if part.unknown
+        for key in part.unknown.keys() - converter.computed(part.value)
+    }
+    return sorted(names)
 
 
 def _is_same(old: Any, new: Any) -> bool:

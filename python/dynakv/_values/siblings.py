@@ -174,6 +174,11 @@ def write_order(sibling: Sibling[Any]) -> tuple[int, tuple[int, int]]:
     return sibling.written_at_packed, sibling.dot or (0, 0)
 
 
+def raws_of(siblings: Sequence[Sibling[Any]]) -> tuple[bytes, ...]:
+    """Return their stored bytes, from the newest to the oldest."""
+    return tuple(each.raw for each in sorted(siblings, key=write_order, reverse=True))
+
+
 def without_reordered(siblings: Sequence[Sibling[V]]) -> tuple[Sibling[V], ...]:
     """Treat JSON that differs only in the order of keys as the core treats equal bytes.
 

@@ -58,7 +58,7 @@ ContextOption = Annotated[
         "--context",
         metavar="TOKEN",
         help="Causal context printed by an earlier get or put. Only the values that it covers are "
-        "replaced or deleted.",
+        "replaced or deleted; in a crdt or strong bucket, a put fails if the key has others.",
     ),
 ]
 
@@ -167,7 +167,9 @@ def get(
     """
     with connect(at, timeout) as client:
         values = keys_in(client.bucket(bucket), collection)
-        found = values.get(text_as_bytes(key), r=as_quorum(r), sloppy=sloppy, timeout=timeout)
+        found = values._confirmed_get(
+            text_as_bytes(key), r=as_quorum(r), sloppy=sloppy, timeout=timeout
+        )
         if as_json:
             print_data(_result_data(found))
         elif not found.exists:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from dynakv import Bucket, DynakvError, GetResult, resolvers
+from dynakv import Bucket, GetResult, resolvers
 from dynakv.demo._debian import VersionKey, version_key
 from dynakv.demo._packages import Dataset, version_of
 from dynakv.demo._run import R, Run, W
@@ -34,10 +34,7 @@ def _get_all(
 ) -> dict[bytes, GetResult[bytes]]:
     found: dict[bytes, GetResult[bytes]] = {}
     for start in range(0, len(keys), batch_size):
-        for key, answer in bucket.get_many(keys[start : start + batch_size], r=R).items():
-            if isinstance(answer, DynakvError):
-                raise answer
-            found[key] = answer
+        found |= bucket.get_many(keys[start : start + batch_size], r=R)
     return found
 
 

@@ -11,10 +11,10 @@ import threading
 import time
 import warnings
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from dynakv import Bucket, DynakvError, SiblingsWarning
+from dynakv import BatchError, Bucket, DynakvError, GetResult, SiblingsWarning
 
 __all__ = ["GaveUp", "Phase", "Reading", "Writing", "read_all", "write_all"]
 
@@ -127,7 +127,10 @@ def write_all(
         with warnings.catch_warnings():
             # Second tries make siblings, and so do writers who are here to disagree.
             warnings.simplefilter("ignore", SiblingsWarning)
-            outcomes = bucket.put_many([item for item, _ in batch], w=w, timeout=timeout_s)
+            try:
+                outcomes = bucket.put_many([item for item, _ in batch], w=w, timeout=timeout_s)
+            except BatchError as error:
+                outcomes = error.results
         elapsed = time.perf_counter() - started
         acknowledged = []
         for (item, tries), outcome in zip(batch, outcomes, strict=True):
@@ -177,7 +180,11 @@ def read_all(
     while waiting:
         batch = [waiting.popleft() for _ in range(min(batch_size, len(waiting)))]
         started = time.perf_counter()
-        answers = bucket.get_many([key for (key, _), _ in batch], r=r, timeout=timeout_s)
+        answers: Mapping[bytes, GetResult[bytes] | DynakvError]
+        try:
+            answers = bucket.get_many([key for (key, _), _ in batch], r=r, timeout=timeout_s)
+        except BatchError as error:
+            answers = error.results
         elapsed = time.perf_counter() - started
         done = 0
         for (item, tries), answer in zip(

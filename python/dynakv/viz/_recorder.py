@@ -122,6 +122,7 @@ class Recorder:
         who = name, client
         for verb in ("get", "put", "delete"):
             setattr(client, verb, self._recording(getattr(client, verb), verb, who))
+        vars(client)["_confirmed_get"] = self._recording(client._confirmed_get, "get", who)
         for verb in ("get", "put"):
             step = f"_update_{verb}"
             setattr(client, step, self._recording(getattr(client, step), verb, who))

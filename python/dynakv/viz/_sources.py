@@ -13,8 +13,9 @@ from dynakv._admin.sick_nodes import symptoms
 from dynakv._common.arguments import bucket_name
 from dynakv._common.exceptions import ArgumentTypeError, ClosedError
 from dynakv._common.reading import by_name
+from dynakv._data.connection import Connection
 from dynakv._data.ranges import CollectionBase
-from dynakv._data.requests import BucketBase, Connection
+from dynakv._data.requests import BucketBase
 from dynakv._local.cluster import LocalCluster
 from dynakv._server.status import state_in_words
 from dynakv._sim.simulation import Simulation

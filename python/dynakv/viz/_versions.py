@@ -11,7 +11,8 @@ from dynakv._common.arguments import encode_key
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._common.reading import counted, readable
 from dynakv._common.tables import table
-from dynakv._data.requests import BucketBase, Connection
+from dynakv._data.connection import Connection
+from dynakv._data.requests import BucketBase
 from dynakv._values.codecs import bytes_codec
 from dynakv._values.differences import differing_paths, field_texts
 from dynakv._values.results import GetResult, PutResult

@@ -28,9 +28,8 @@ def old(tmp_path: Path) -> Iterator[dynakv.LocalCluster]:
 
 def _fill(cluster: dynakv.LocalCluster) -> None:
     with cluster.client() as one, cluster.client() as other:
-        wrote = one.put_many({f"k{i}": b"%d" % i for i in range(500)})
-        wrote += one.bucket("votes").put_many({f"v{i}": b"%d" % i for i in range(50)})
-        assert not [each for each in wrote if isinstance(each, dynakv.DynakvError)]
+        one.put_many({f"k{i}": b"%d" % i for i in range(500)})
+        one.bucket("votes").put_many({f"v{i}": b"%d" % i for i in range(50)})
         other.put("k7", b"beside")
         one.delete("k8")
         one.put("k9", b"longer \x00\xff" * 1000)

@@ -7,6 +7,8 @@ import dynakv
 import pytest
 from dynakv.scaling import Controller
 
+from tests.batches import outcomes_of
+
 pytestmark = pytest.mark.thorough
 
 
@@ -171,7 +173,8 @@ def test_it_grows_although_full_disks_hold_up_a_leave(stage):
     for node in range(3):
         sim.disk_full(node)
     # Only the leaving node stores these.
-    scaled.kv.put_many({f"late{key}": b"v" * 9000 for key in range(20)}, w=1, timeout=0.5)
+    late = {f"late{key}": b"v" * 9000 for key in range(20)}
+    outcomes_of(scaled.kv.put_many, late, w=1, timeout=0.5)
     sim.run_for(30)
     assert sim.layout.stage == stage
     for count in (5, 6):

@@ -10,6 +10,8 @@ import pytest
 from dynakv._admin.bucket_changes import propose
 from dynakv._server.certificates import certify
 
+from tests.batches import outcomes_of
+
 
 @pytest.fixture
 def guarded():
@@ -69,7 +71,7 @@ def test_each_key_of_a_batch_gets_the_auth_error(guarded, admin):
     admin.grant("shop", "read", buckets="carts")
     keys = [f"k{number}" for number in range(300)]
     with connect_as(guarded, "shop") as shop:
-        found = shop.bucket("salaries").get_many(keys)
+        found = outcomes_of(shop.bucket("salaries").get_many, keys)
         assert len(found) == len(keys)
         assert {type(each) for each in found.values()} == {dynakv.AuthError}
         assert not any(each.exists for each in shop.bucket("carts").get_many(keys).values())

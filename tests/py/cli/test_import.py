@@ -84,7 +84,7 @@ def test_json_values_are_stored_as_json(load, kv, key):
     values = ['{"b": [1, null], "a": true}', "null", "false", "0.10000000000000000001", "1e400"]
     load("".join(f'{{"key": {n}, "value": {value}}}\n' for n, value in enumerate(values)))
     found = [kv.bucket(key).get(str(n)).siblings[0] for n in range(len(values))]
-    assert [each.raw.decode() for each in found] == ['{"a":true,"b":[1,null]}', *values[1:]]
+    assert [each.raw.decode() for each in found] == ['{"b":[1,null],"a":true}', *values[1:]]
     assert {each.content_type for each in found} == {"application/json"}
 
 
@@ -93,7 +93,7 @@ def test_json_values_are_stored_as_json(load, kv, key):
     [
         ("id;name;ttl\nk;Ann;x\n", ["--key-column", "id", "--value-column", "name"], b"Ann"),
         ("id|n\nk|1\n", ["--key-column", "id", "--whole-record"], b'{"id":"k","n":"1"}'),
-        ('[{"n": 1, "id": "k"}]', ["--key-column", "id", "--whole-record"], b'{"id":"k","n":1}'),
+        ('[{"n": 1, "id": "k"}]', ["--key-column", "id", "--whole-record"], b'{"n":1,"id":"k"}'),
         ('{"key": "k", "value": "a"}', ["--json-strings"], b'"a"'),
         (b"key,value\nk,\x80\n", ["--encoding", "cp1252"], "€".encode()),
         ('key\tvalue\nk\t"a" b\n', ["--no-quotes"], b'"a" b'),

@@ -17,6 +17,8 @@ import dynakv
 import numpy as np
 import pytest
 
+from tests.batches import outcomes_of
+
 HALF = "caf\udce9.txt"  # as os.listdir gives a name that is not UTF-8
 
 Use = Callable[[dynakv.Client], object]
@@ -56,19 +58,19 @@ def test_text_without_a_form_as_bytes(kv: dynakv.Client, use: Use) -> None:
 
 
 def test_one_bad_text_of_many_fails_alone(kv: dynakv.Client, key: str) -> None:
-    wrote = kv.put_many([(key, b"1"), (HALF, b"2"), (key + "b", b"3")])
+    wrote = outcomes_of(kv.put_many, [(key, b"1"), (HALF, b"2"), (key + "b", b"3")])
     assert [type(each) for each in wrote] == [
         dynakv.PutResult,
         dynakv.ConfigError,
         dynakv.PutResult,
     ]
-    got = kv.get_many([key, HALF, key + "b"])
+    got = outcomes_of(kv.get_many, [key, HALF, key + "b"])
     passed = HALF.encode(errors="surrogatepass")
     assert list(got) == [key.encode(), passed, (key + "b").encode()]
     assert isinstance(got[passed], dynakv.ConfigError)
     assert "os.fsencode" in str(got[passed])
     texts = kv.bucket("texts", codec=dynakv.str_codec)
-    wrote = texts.put_many([(key, "good"), (key, HALF)])
+    wrote = outcomes_of(texts.put_many, [(key, "good"), (key, HALF)])
     assert [type(each) for each in wrote] == [dynakv.PutResult, dynakv.ConfigError]
     assert texts[key] == "good"
 

@@ -10,6 +10,8 @@ from collections.abc import Callable, Iterator
 import dynakv
 import pytest
 
+from tests.batches import outcomes_of
+
 typer_testing = pytest.importorskip("typer.testing")
 pytest.importorskip("rich")
 
@@ -108,7 +110,7 @@ def test_options_reach_the_core_by_every_way(
         assert {e.node for e in record.events if e.event == "skipped"} == lost
         assert [e.event for e in record.events[-2:]] == ["refused", "replied"]
         assert kv.put("k", b"v", sloppy=True).explain is not None
-        outcomes = kv.put_many({"k": b"w"}), kv.put_many({"k": b"w"}, sloppy=True)
+        outcomes = outcomes_of(kv.put_many, {"k": b"w"}), kv.put_many({"k": b"w"}, sloppy=True)
     assert isinstance(outcomes[0][0], dynakv.QuorumUnavailable)
     assert isinstance(outcomes[1][0], dynakv.PutResult)
 

@@ -8,6 +8,8 @@ import warnings
 import dynakv
 import pytest
 
+from tests.batches import outcomes_of
+
 LONG = "k" * 4097
 HUGE = (16 << 20) + 1
 
@@ -39,10 +41,13 @@ def test_the_longest_key_works_as_prefix_and_as_cursor(kv, key):
 
 
 def test_in_a_batch_only_the_oversized_items_fail(kv, key):
-    outcomes = kv.put_many({key: b"v", LONG: b"v", "huge": bytes(HUGE)})
+    outcomes = outcomes_of(kv.put_many, {key: b"v", LONG: b"v", "huge": bytes(HUGE)})
     kinds = [dynakv.PutResult, dynakv.KeyTooLarge, dynakv.ValueTooLarge]
     assert list(map(type, outcomes)) == kinds
-    assert list(map(type, kv.get_many([key, LONG]).values())) == [dynakv.GetResult, kinds[1]]
+    assert list(map(type, outcomes_of(kv.get_many, [key, LONG]).values())) == [
+        dynakv.GetResult,
+        kinds[1],
+    ]
 
 
 def test_puts_from_new_sessions_warn_long_before_they_fail(kv, key):

@@ -70,7 +70,7 @@ def test_ranges_agree_with_a_sorted_list(filled):
             if name >= (start or b"")
             and (stop is None or name < stop)
             and name.startswith(prefix)
-            and (after is None or (name < after if reverse else name > after))
+            and (not after or (name < after if reverse else name > after))
         ]
         arguments = {"prefix": prefix, "after": after, "reverse": reverse, "limit": limit}
         found = filled.range(start, stop, page_size=draw.choice([1, 2, 256]), **arguments)

@@ -14,6 +14,8 @@ from dynakv import resolvers
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.batches import outcomes_of
+
 
 def in_thread(function: Callable[[], object]) -> None:
     failures: list[BaseException] = []
@@ -299,7 +301,7 @@ def test_many(kv: dynakv.Client, key: str) -> None:
 
 
 def test_many_has_an_outcome_for_each(kv: dynakv.Client, key: str) -> None:
-    wrote = kv.put_many([(key, b"1"), ("x" * 5000, b"2"), (key + "b", b"3")])
+    wrote = outcomes_of(kv.put_many, [(key, b"1"), ("x" * 5000, b"2"), (key + "b", b"3")])
     assert [type(result).__name__ for result in wrote] == ["PutResult", "KeyTooLarge", "PutResult"]
     assert kv.get_many([]) == {}
 

@@ -44,18 +44,30 @@ def test_connect_takes_request_options(cluster, key):
         assert len(kv.get(key, timeout=20).answered) == 1
 
 
-def test_the_truth_of_a_missing_key_draws_a_warning(kv, key):
-    with pytest.warns(dynakv.UsageWarning, match="result.exists") as caught:
-        assert kv.get(key)
-    assert caught[0].filename == __file__
+def test_a_result_is_true_if_it_exists(kv, key):
+    assert not kv.get(key)
     kv.put(key, b"")
     assert kv.get(key)
+    kv.delete(key)
+    assert not kv.get(key)
 
 
-def test_the_path_of_a_url_draws_a_warning(cluster):
+@pytest.mark.parametrize("after", ["", b""])
+def test_an_empty_cursor_is_the_beginning(kv, key, after):
+    bucket, names = kv.bucket(key), [b"%d" % number for number in range(10)]
+    for keys in bucket, bucket.collection("c"):
+        keys.put_many(dict.fromkeys(names, b""))
+        assert sorted(each.key for each in keys.scan(after=after)) == names
+    assert [each.key for each in keys.range(after=after, reverse=True)] == names[::-1]
+
+
+@pytest.mark.parametrize(
+    "form", ["dynakv://{}/staging", "dynakv://{}/0?r=1", "dynakv://{}#staging", "{}/0", "db/test"]
+)
+def test_the_path_of_a_url_is_refused(cluster, form):
     dynakv.connect(f"dynakv://{cluster.addresses[0]}/").close()
-    with pytest.warns(dynakv.UsageWarning, match="bucket"):
-        dynakv.connect(f"dynakv://{cluster.addresses[0]}/staging").close()
+    with pytest.raises(dynakv.ConfigError, match="a path"):
+        dynakv.connect(form.format(cluster.addresses[0]))
 
 
 @pytest.mark.parametrize(

@@ -121,8 +121,8 @@ def test_delete_many_spares_what_the_session_has_not_seen(cluster, key):
         other.put_many(dict.fromkeys(keys, b"old"))
         one.get(keys[0])
         other.put(keys[0], b"new", w="all")
-        with pytest.warns(dynakv.SiblingsWarning, match="left a value"):
-            assert len(one.delete_many(keys)) == 300
+        with pytest.raises(dynakv.BatchError, match=r"^1 of 300 deletes .* still has a value"):
+            one.delete_many(keys)
         left = {each.key: each.value for each in other.get_many(keys).values() if each.exists}
         assert left == {keys[0].encode(): b"new"}
         with pytest.raises(dynakv.ArgumentTypeError, match="a list of keys"):

@@ -33,6 +33,16 @@ LOCAL = {"r": "local_quorum", "w": "local_quorum"}
 _numbers = itertools.count()
 
 
+@pytest.fixture(autouse=True)
+def watches_do_not_wait(monkeypatch):
+    """A watch raises the error of its read where it would report that it waits."""
+
+    def raise_instead(_):
+        raise
+
+    monkeypatch.setattr("dynakv._data.watch.log_warning", raise_instead)
+
+
 def first(results):
     return anext(results) if isinstance(results, AsyncIterator) else next(results)
 
@@ -123,14 +133,10 @@ def new_key(writer, name):
 
 
 def results_of(outcome):
-    """Return the results of a call as a list, and raise an error that is among them."""
+    """Return the results of a call as a list."""
     if isinstance(outcome, dynakv.KeyDict):
-        outcome = list(outcome.values())
-    results = list(outcome) if isinstance(outcome, (list, Iterator)) else [outcome]
-    for each in results:
-        if isinstance(each, dynakv.DynakvError):
-            raise each
-    return results
+        return list(outcome.values())
+    return list(outcome) if isinstance(outcome, (list, Iterator)) else [outcome]
 
 
 def check_quorums(applies, succeeds, takes="rws", sizes=("quorum", "each_quorum", "all", 3)):
@@ -148,7 +154,10 @@ def check_python(name, bucket, writer, call):
     _, applies, operation = OPERATIONS[name]
 
     def run(options):
-        return results_of(call(operation, new_key(writer, bucket), options))
+        try:
+            return results_of(call(operation, new_key(writer, bucket), options))
+        except dynakv.BatchError as error:
+            raise error.__cause__ from None
 
     def succeeds(options):
         try:
@@ -455,8 +464,9 @@ def test_only_the_timeout_applies_to_a_strong_bucket():
     sim.crash(2)
     for call in calls.values():
         key = new_key(writer, "crdt")
-        with pytest.raises(dynakv.RequestTimeout):
+        with pytest.raises((dynakv.RequestTimeout, dynakv.BatchError)) as raised:
             results_of(call(bucket, key, timeout=1e-7))
+        assert isinstance(raised.value.__cause__ or raised.value, dynakv.RequestTimeout)
         results_of(call(bucket, key, r="all", w="all", sloppy=True, read_repair="off"))
     sim.crash(1)
     for call in calls.values():

@@ -7,6 +7,8 @@ from datetime import UTC, datetime, timedelta
 import dynakv
 import pytest
 
+from tests.batches import outcomes_of
+
 BUCKETS = {"crdt": {"conflict": "crdt"}, "strong": {"conflict": "strong"}}
 # With the key, it exceeds what a get can carry, so the owner sends the whole key.
 LONG_NAME = "n" * 9000
@@ -131,7 +133,7 @@ def test_delete_many_removes_keys_of_any_type(keys, key):
     keys.put(key, "value")
     keys.set(f"{key}s").add("m")
     keys.put(f"{key}kept", 1)
-    outcomes = keys.delete_many([key, f"{key}s", key, "absent", "k" * 5000])
+    outcomes = outcomes_of(keys.delete_many, [key, f"{key}s", key, "absent", "k" * 5000])
     assert [type(each) for each in outcomes.values()] == [dynakv.PutResult] * 3 + [
         dynakv.KeyTooLarge
     ]

@@ -12,7 +12,7 @@ from tests.releases import FOLDER, INTERFACE_FILE, interface, python_interface
 
 # The differences from the snapshot. The changelog has the upgrade step of each that can break a
 # program.
-CHANGED = set()
+CHANGED = {"dynakv.class_codec: lost keep_unknown_fields=False"}
 
 
 def test_the_interface_of_the_last_release_is_kept():

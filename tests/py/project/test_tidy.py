@@ -195,10 +195,12 @@ BANNED_IN_TESTS = {
 SIMULATED_TESTS = {
     "test_sim_asyncio.py",
     "test_sim_conditions.py",
+    "test_sim_deletes.py",
     "test_sim_moved_writes.py",
     "test_sim_neighbours.py",
     "test_pytest_plugin_async.py",
     "test_recipes.py",
+    "test_watch_outages.py",
     "test_foreign_wheel.py",
 }
 

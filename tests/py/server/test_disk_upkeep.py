@@ -11,6 +11,8 @@ import urllib.request
 import dynakv
 import pytest
 
+from tests.batches import outcomes_of
+
 pytestmark = pytest.mark.thorough
 
 VALUE_BYTES = 20_000
@@ -19,10 +21,6 @@ VALUE_BYTES = 20_000
 def values(count, prefix="k"):
     draw = random.Random(prefix)
     return {f"{prefix}{i}".encode(): draw.randbytes(VALUE_BYTES) for i in range(count)}
-
-
-def put_all(bucket, data, **options):
-    assert not [each for each in bucket.put_many(data, **options) if isinstance(each, Exception)]
 
 
 def status_of(kv, name):
@@ -35,7 +33,7 @@ def test_space_returns_after_deletes_without_further_writes(machines, conflict):
     data = values(1500)
     with machines.connect("n1") as kv:
         kv.admin.create_bucket("b", conflict=conflict)
-        put_all(kv.bucket("b"), data)
+        kv.bucket("b").put_many(data)
         for key in list(data)[::2]:
             kv.bucket("b").delete(key)
             del data[key]
@@ -51,7 +49,7 @@ def test_reclaim_frees_less_garbage_than_nodes_do_by_themselves(machines):
     machines.form("n1", n=1)
     data = values(1000)
     with machines.connect("n1") as kv:
-        put_all(kv, data)
+        kv.put_many(data)
         kv.admin.reclaim_space()
         for key in list(data)[:50]:
             kv.delete(key)
@@ -93,7 +91,7 @@ def test_corruption_in_unread_data_is_reported_and_the_remedy_works(machines):
     machines.start(*names)
     data = values(200)
     with machines.connect("n1") as kv:
-        put_all(kv, data, w="all")
+        kv.put_many(data, w="all")
         kv.admin.reclaim_space()
         table = corrupt_largest_table(machines, "n3")
         machines.wait_for_log("n3", f"db/{table} is corrupt")
@@ -112,7 +110,7 @@ def test_corruption_in_unread_data_is_reported_and_the_remedy_works(machines):
         assert isinstance(kv.admin.reclaim_space("n3")["n3"], dynakv.CorruptionError)
         for part in range(45):
             more = values(10, f"more{part}:")
-            put_all(kv, more, w="all")
+            kv.put_many(more, w="all")
             data |= more
             assert isinstance(kv.admin.backup(f"flush{part}")["n3"], str)
 
@@ -131,7 +129,7 @@ def test_a_strong_database_whose_last_replica_is_corrupt_is_restored(machines):
     with machines.connect("n1") as kv:
         kv.admin.create_bucket("db", conflict="strong", single_partition=True)
         bucket = kv.bucket("db")
-        put_all(bucket, data)
+        bucket.put_many(data)
         machines.run("n1", "backup", "--to", "backups")
         kv.admin.reclaim_space()
         machines.lose_disk("n2", "n3")
@@ -140,9 +138,8 @@ def test_a_strong_database_whose_last_replica_is_corrupt_is_restored(machines):
         machines.start("n1", "n2", "n3")
         machines.wait_for_log("n1", f"db/{table} is corrupt")
         machines.run("n2", "bucket", "accept-loss", "db", "--yes")
-        assert any(
-            isinstance(each, Exception) for each in bucket.get_many(data, timeout=2).values()
-        )
+        with pytest.raises(dynakv.BatchError):
+            bucket.get_many(data, timeout=2)
 
         machines.lose_disk("n1")
         machines.start("n1")
@@ -155,12 +152,12 @@ def test_a_strong_database_whose_last_replica_is_corrupt_is_restored(machines):
 def test_a_node_that_cannot_compact_any_more_says_why_it_stops(machines):
     machines.form("n1", n=1)
     with machines.connect("n1") as kv:
-        put_all(kv, values(200))
+        kv.put_many(values(200))
         kv.admin.reclaim_space()
         table = corrupt_largest_table(machines, "n1")
         for part in range(1000):
             if machines.processes["n1"].poll() is None:
-                kv.put_many(values(10, f"more{part}:"), timeout=2)
+                outcomes_of(kv.put_many, values(10, f"more{part}:"), timeout=2)
                 kv.admin.backup(f"flush{part}")
     assert machines.exit_code("n1") != 0
     assert re.search(rf"{table} prevents compactions.*move the directory away", machines.log("n1"))

@@ -12,6 +12,8 @@ from contextlib import suppress
 import dynakv
 import pytest
 
+from tests.batches import outcomes_of
+
 pytestmark = pytest.mark.extended
 
 
@@ -64,7 +66,8 @@ def test_a_node_serves_or_has_exited_after_other_files_have_taken_all_inodes(mac
                 (other / str(number)).touch()
         with suppress(dynakv.DynakvError):
             for number in range(100):
-                kv.delete_many([f"{number}:{each}" * 50 for each in range(100)], timeout=2)
+                keys = [f"{number}:{each}" * 50 for each in range(100)]
+                outcomes_of(kv.delete_many, keys, timeout=2)
     shutil.rmtree(other)
 
     def serves():
@@ -93,7 +96,7 @@ def test_a_flipped_bit_in_a_table_is_named_and_stops_no_node(machines, mount, di
     disk()
     machines.start("n1")
     with machines.connect("n1") as kv:
-        results = kv.get_many(list(values))
+        results = outcomes_of(kv.get_many, list(values))
         read = {key: got.value for key, got in results.items() if not isinstance(got, Exception)}
         assert read.items() < values.items()
         machines.wait_for_log("n1", f"{table.name} is corrupt")

@@ -15,6 +15,7 @@ from pathlib import Path
 import dynakv
 import pytest
 
+from tests.batches import outcomes_of
 from tests.resp_client import RespClient
 
 pytestmark = pytest.mark.extended
@@ -69,7 +70,8 @@ def fill(kv, buckets):
         accepted = 0
         for name in buckets:
             keys = [b"k%d" % next(numbers) for _ in range(10)]
-            results = kv.bucket(name).put_many({key: value_of(key) for key in keys}, timeout=5)
+            items = {key: value_of(key) for key in keys}
+            results = outcomes_of(kv.bucket(name).put_many, items, timeout=5)
             new = [k for k, r in zip(keys, results, strict=True) if not isinstance(r, Exception)]
             stored[name] += new
             accepted += len(new)
@@ -86,7 +88,7 @@ def takes_puts(bucket):
 
 def is_refused_at_once(kv):
     """Whether a put fails, and the coordinator knew beforehand that too many owners are full."""
-    (result,) = kv.put_many({os.urandom(8): value_of(b"")})
+    (result,) = outcomes_of(kv.put_many, {os.urandom(8): value_of(b"")})
     return isinstance(result, dynakv.DiskFull)
 
 
@@ -248,7 +250,8 @@ def test_a_node_survives_a_new_wal_file_after_another_program_has_taken_the_ball
         machines.wait(lambda: occupy(disk, leaving=0) or not ballast.exists())
         for part in itertools.count():
             occupy(disk, leaving=0)
-            results = bucket.delete_many([f"k{part}:{n}" for n in range(100)], timeout=2)
+            keys = [f"k{part}:{n}" for n in range(100)]
+            results = outcomes_of(bucket.delete_many, keys, timeout=2)
             if any(isinstance(result, Exception) for result in results.values()):
                 break
         (disk / "filler").unlink()
@@ -278,7 +281,7 @@ def test_the_largest_values_do_not_stop_a_node(machines, small_disks, megabytes)
         stored = []
         for part in range(megabytes // 16):
             keys = [f"k{part}:{number}" for number in range(4)]
-            results = kv.put_many(dict.fromkeys(keys, value))
+            results = outcomes_of(kv.put_many, dict.fromkeys(keys, value))
             stored += [
                 k for k, r in zip(keys, results, strict=True) if not isinstance(r, Exception)
             ]

@@ -7,7 +7,6 @@ import os
 import time
 from contextlib import contextmanager
 
-import dynakv
 import pytest
 
 MEMBERS = [f"n{number}" for number in range(int(os.environ.get("DYNAKV_MANY_NODES", "50")))]
@@ -39,8 +38,7 @@ def test_a_scan_a_backup_and_a_join_keep_all_data(machines):
     with machines.connect("n0", max_in_flight=256) as kv:
         with timed("puts"):
             for bucket, items in BUCKETS.items():
-                results = kv.bucket(bucket).put_many(items, timeout=TIMEOUT_S)
-                assert not [each for each in results if isinstance(each, dynakv.DynakvError)]
+                kv.bucket(bucket).put_many(items, timeout=TIMEOUT_S)
         with timed("scan"):
             check_data(kv)
         with timed("backup"):

@@ -15,6 +15,8 @@ from dynakv._server import memory_limits
 from dynakv._server.memory import MIB, divide_memory, parse_memory
 from dynakv.cli._doctor import check_memory
 
+from tests.batches import outcomes_of
+
 
 def config_with(**settings):
     return dynakv.NodeConfig(storage="memory", **settings)
@@ -187,8 +189,8 @@ def test_nodes_stay_within_the_budget_under_overload_and_during_a_recovery(machi
         def work(client):
             keys = [f"{size}:{client}:{number}" for number in range(count)]
             with machines.connect("a", retry=dynakv.RetryPolicy(attempts=100), timeout=60) as kv:
-                written = kv.put_many(dict.fromkeys(keys, value), overwrite=True)
-                kv.get_many(keys)
+                written = outcomes_of(kv.put_many, dict.fromkeys(keys, value), overwrite=True)
+                outcomes_of(kv.get_many, keys)
             return sum(isinstance(each, dynakv.PutResult) for each in written)
 
         with ThreadPoolExecutor(16) as clients:

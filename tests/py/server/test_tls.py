@@ -36,7 +36,7 @@ def test_a_guarded_cluster_is_used_like_any_other(guarded: dynakv.LocalCluster) 
 def test_who_has_no_certificate_of_the_authority_is_told_so(
     guarded: dynakv.LocalCluster, tmp_path: Path
 ) -> None:
-    with pytest.raises(dynakv.NoNodesAvailable, match="requires TLS; connect with tls="):
+    with pytest.raises(dynakv.AuthError, match="requires TLS; connect with tls="):
         dynakv.connect(guarded.addresses, connect_timeout=1)
     stranger = certify(make_authority(tmp_path / "other"), "mallory", is_node=False)
     with pytest.raises(dynakv.NoNodesAvailable, match="certificate"):
@@ -210,7 +210,7 @@ def test_a_user_with_a_password_needs_no_certificate(
         admin.new_password("eve")
     password = admin.new_password("shop")
     for user, wrong in (("shop", password[1:]), ("client", password), ("eve", password)):
-        with pytest.raises(dynakv.NoNodesAvailable, match="wrong user or password"):
+        with pytest.raises(dynakv.AuthError, match="wrong user or password"):
             log_in(user, wrong)
     with log_in("shop", password) as client:
         client.bucket("carts").put("42", b"milk")

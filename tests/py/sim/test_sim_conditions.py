@@ -126,10 +126,11 @@ def test_a_delete_beside_endless_puts_ends_and_reports_the_survivors():
         await clients[0].put("k", b"first")
         deleting = asyncio.ensure_future(clients[0].delete("k", overwrite=True))
         await asyncio.gather(*map(keep_writing, clients[1:] * 5))
-        return deleting.result().survivors
+        return deleting.result()
 
-    with pytest.warns(dynakv.SiblingsWarning, match="written after its read"):
-        assert run_with_clients("siblings", main) > 0
+    with pytest.raises(dynakv.ConditionFailed, match="still has a value") as raised:
+        run_with_clients("siblings", main)
+    assert raised.value.in_doubt
 
 
 @pytest.mark.parametrize(("quorum", "winners"), [("quorum", 1), ("local_quorum", 2)])

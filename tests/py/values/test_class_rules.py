@@ -34,7 +34,8 @@ def bytes_of_release_4(kind, value, codec):
     if kind == "struct":
         return pytest.importorskip("msgspec").json.encode(value, order="deterministic")
     if kind == "dataclass":
-        return dynakv.json_codec.encode(json.loads(codec.encode(value)))
+        form = {"ensure_ascii": False, "separators": (",", ":"), "sort_keys": True}
+        return json.dumps(json.loads(codec.encode(value)), **form).encode()
     return pytest.importorskip("pydantic").TypeAdapter(type(value)).dump_json(value)
 
 
@@ -95,13 +96,12 @@ def test_an_update_changes_only_what_its_function_changed(
     client.put("k", json.dumps(document).encode(), overwrite=True)
     cls = define(kind, shape, aliases=aliases, equal=equal)
     bucket = client.bucket("default", codec=dynakv.class_codec(cls, keep_unknown_fields=keeps))
-    with warnings.catch_warnings(record=True) as told:
-        warnings.simplefilter("always")
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", ".*expects its alias")
         written = rename if knows_aliases else str
         bucket.update("k", lambda value: changed(data.draw, shape, value, document, written))
     expected = document if keeps else without_unknown(document)
     assert json.loads(client["k"]) == expected
-    assert any("new" in str(each.message) for each in told) == (expected != document)
 
 
 def merge_of(shape):

@@ -63,18 +63,15 @@ def test_a_misfit_names_its_key_and_field(kv, key, classes, raw, words):
         kv.bucket("default", codec=classes[0])[key]
 
 
-def test_unknown_fields_are_dropped_with_one_warning(kv, key, classes):
-    def update():
-        kv.put(key, b'{"note": "", "lines": [], "coupon\\u001b": 5}', overwrite=True)
-        kv.bucket("default", codec=classes[0]).update(key, lambda it: it)
-
-    with pytest.raises(dynakv.UsageWarning):  # as with -W error
-        update()
-    assert b"coupon" in kv[key]
-    with pytest.warns(dynakv.UsageWarning, match=r"Cart does not have: coupon\\x1b;") as told:
-        update()
-    assert told[0].filename == __file__
-    update()
+def test_unknown_fields_are_kept_unless_they_are_retired(kv, key, classes):
+    stored = {"note": "", "lines": [], "coupon": 5}
+    kv.put(key, json.dumps(stored).encode())
+    older = kv.bucket("default", codec=classes[0])
+    older.update(key, lambda it: it)
+    older.put(key, older[key])
+    assert json.loads(kv[key]) == stored
+    retiring = dynakv.class_codec(classes[0], keep_unknown_fields=False)
+    kv.bucket("default", codec=retiring).update(key, lambda it: it)
     assert json.loads(kv[key]) == {"note": "", "lines": []}
 
 

@@ -23,8 +23,7 @@ def updated(kv, key):
         for old in olds:
             with dynakv.session_scope():
                 kv.put(key, old.encode(), w="all")
-        codec = dynakv.class_codec(cls, keep_unknown_fields=True)
-        result = kv.bucket("default", codec=codec).update(key, change, resolver=resolver)
+        result = kv.bucket("default", codec=cls).update(key, change, resolver=resolver)
         assert kv.get(key).values == [result.siblings[0].raw]
         return result.siblings[0].raw.decode()
 
@@ -133,10 +132,9 @@ def test_unknown_fields_follow_their_item(updated, change, gifts):
     assert [line.get("gift") for line in stored["lines"] + stored.get("saved", [])] == gifts
 
 
-def test_an_item_that_cannot_be_recognised_inherits_nothing(updated):
-    with pytest.warns(dynakv.UsageWarning, match=r"lines\[\]\.gift; it cannot tell"):
-        stored = updated(Cart, lambda it: Cart([Line("c", 1), it.lines[1]]), CART)
-    assert [line.get("gift") for line in json.loads(stored)["lines"]] == [None, 2]
+def test_an_item_that_cannot_be_recognised_is_refused(updated):
+    with pytest.raises(dynakv.ConfigError, match=r"lines\[\]\.gift; nothing was written"):
+        updated(Cart, lambda it: Cart([Line("c", 1), it.lines[1]]), CART)
 
 
 def test_a_merge_keeps_the_unknown_fields_of_all_siblings(updated):
@@ -169,24 +167,26 @@ def test_structs_that_omit_defaults_or_are_arrays(updated):
     assert "admin" not in updated(User, lambda it: it, *olds, resolver=by_field({}))
 
 
-def test_a_function_that_forgets_to_return_is_reported(kv, key):
+@pytest.mark.parametrize("old", [{"a": 1}, [], "", 0, False])
+def test_a_function_that_forgets_to_return_writes_nothing(kv, key, old):
     documents = kv.bucket("default", codec=dynakv.json_codec)
-    documents.update(key, lambda _: None)
-    documents.update(key, lambda _: {"a": 1})
-    with pytest.warns(dynakv.UsageWarning, match="returned None"):
-        documents.update(key, lambda it: it.update(b=2))
-    assert documents[key] is None
+    assert not documents.update(key, lambda _: None)
+    assert not kv.update(key, lambda _: None)
+    assert key not in documents
+    documents.put(key, None)
+    assert documents.update(key, lambda it: it).values == [None]
+    documents.put(key, old)
+    with pytest.raises(dynakv.ArgumentTypeError, match=f"returned None for b'{key}'"):
+        documents.update(key, lambda _: None)
+    assert documents[key] == old
 
 
 @pytest.mark.parametrize("skus", ["ab", "aa"])
 def test_a_coincidence_moves_no_unknown_field(updated, skus):
     cls = make_dataclass("Line", [("amount", int), ("sku", str)][:: 1 if skus == "ab" else -1])
     old = json.dumps([{"amount": at, "sku": sku, "price": at} for at, sku in enumerate(skus)])
-    with pytest.warns(dynakv.UsageWarning, match="price"):
-        stored = updated(
-            list[cls], lambda its: [replace(it, amount=it.amount + 1) for it in its], old
-        )
-    assert "price" not in stored
+    with pytest.raises(dynakv.ConfigError, match="price"):
+        updated(list[cls], lambda its: [replace(it, amount=it.amount + 1) for it in its], old)
 
 
 @pytest.mark.parametrize("rearrange", [reversed, lambda items: items[1:]])
@@ -204,8 +204,8 @@ def test_items_that_a_validator_has_moved_inherit_nothing(updated, rearrange):
 
     old = '[{"at":20,"x":1},{"at":10,"x":2}]'
     assert updated(hint, lambda events: events, old) == old
-    with pytest.warns(dynakv.UsageWarning, match=r"\[\]\.x;"):
-        assert "x" not in updated(hint, later, old)
+    with pytest.raises(dynakv.ConfigError, match=r"\[\]\.x;"):
+        updated(hint, later, old)
 
 
 def test_only_the_chosen_sibling_passes_on_unknown_fields(updated):
@@ -220,8 +220,7 @@ def test_a_computed_field_is_not_kept_out_of_date(updated):
         n: int
         twice = pydantic.computed_field(property(lambda self: self.n * 2), return_type=int)
 
-    with pytest.warns(dynakv.UsageWarning, match="twice"):
-        assert updated(Count, setting(n=5), '{"n":1,"twice":2}') == '{"n":5}'
+    assert updated(Count, setting(n=5), '{"n":1,"twice":2}') == '{"n":5}'
 
 
 @pytest.mark.parametrize("form", [dict.fromkeys, lambda members: ["set", *sorted(members)]])

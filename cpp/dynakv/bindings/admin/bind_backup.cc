@@ -124,7 +124,7 @@ py::dict plan_restore(RestoreWrites& writes, const std::string& conflict, const 
     Got& got = results[i].cast<Got&>();
     const Object saved = as_kind(kind, unwrap(decode_object(borrow_bytes(record[2]))));
     const Slot slot = hashes_of(borrow_bytes(record[0]), borrow_bytes(key)).slot();
-    const RestorePlan plan = writes.plan(slot, saved, got.object(), got.wall());
+    const RestorePlan plan = writes.plan(slot, saved, got.object(), got.read_at());
     for (const Sibling& each : got.object().siblings()) bytes_read += each.payload.value.size();
     for (const Bytes& object : plan.objects) {
       merges.append(py::make_tuple(record[0], key, py::bytes(object)));
@@ -152,7 +152,7 @@ py::list plan_retractions(const RestoreWrites& writes, const py::bytes& bucket,
     Got& got = results[i].cast<Got&>();
     const Slot slot = hashes_of(borrow_bytes(bucket), borrow_bytes(keys[i])).slot();
     const auto count = sibling_counts[i].cast<std::size_t>();
-    if (const auto object = writes.retraction(slot, count, got.object(), got.wall())) {
+    if (const auto object = writes.retraction(slot, count, got.object(), got.read_at())) {
       merges.append(py::make_tuple(bucket, keys[i], py::bytes(*object)));
     }
   }

@@ -41,28 +41,32 @@ OperationOptions options_from(double timeout) {
 }
 
 /// What a data request is asked with: (quorum, mode, read_repair, explain, prior_quorum,
-/// accepts_one_owner), as numbers.
-using Choices = std::tuple<int, int, int, bool, int, bool>;
+/// accepts_one_owner, confirms_absence), as numbers.
+using Choices = std::tuple<int, int, int, bool, int, bool, bool>;
 
 /// Follows the values of Precondition: `if_context` with WriteOperation::is_condition_optional.
 constexpr int kOptionalIfContext = 4;
-/// No precondition, with WriteOperation::reads_if_absent.
-constexpr int kReadIfAbsent = 5;
+/// No precondition, with WriteOperation::empties_key, which an overwriting delete also has.
+constexpr int kEmptyKey = 5;
 
+/// REQUIRES: the write has its kind.
 void set_condition(WriteOperation& write, int condition) {
   write.is_condition_optional = condition == kOptionalIfContext;
-  write.reads_if_absent = condition == kReadIfAbsent;
   if (write.is_condition_optional) {
     write.precondition = Precondition::if_context;
-  } else if (!write.reads_if_absent) {
+  } else if (condition != kEmptyKey) {
     write.precondition = static_cast<Precondition>(condition);
   }
+  write.empties_key = write.kind == WriteKind::remove &&
+                      (condition == kEmptyKey || write.precondition == Precondition::overwrite);
 }
 
 OperationOptions options_from(const Choices& choices, double timeout, std::uint64_t flow) {
-  const auto& [quorum, mode, read_repair, explain, prior_quorum, accepts_one_owner] = choices;
+  const auto& [quorum, mode, read_repair, explain, prior_quorum, accepts_one_owner,
+               confirms_absence] = choices;
   OperationOptions options = options_from(timeout);
   options.accepts_one_owner = accepts_one_owner;
+  options.confirms_absence = confirms_absence;
   options.quorum = QuorumSize::from_number(static_cast<std::int16_t>(quorum));
   options.mode = static_cast<QuorumMode>(mode);
   options.read_repair = static_cast<ReadRepair>(read_repair);
@@ -142,8 +146,8 @@ SharedBatch remove(const SharedClient& client, const py::bytes& bucket, const py
                    const Choices& choices, double timeout, std::uint64_t flow, std::uint64_t tag,
                    const ContextToken* context, int condition) {
   WriteOperation write;
-  set_condition(write, condition);
   write.kind = WriteKind::remove;
+  set_condition(write, condition);
   write.bucket = Bytes(view_of(bucket));
   write.key = Bytes(view_of(key));
   write.options = options_from(choices, timeout, flow);
@@ -443,6 +447,15 @@ void bind_client(py::module_& module) {
       .def("set_corked", &ClientHandle::set_corked, py::arg("is_corked"))
       .def_property_readonly("completion_fd", &ClientHandle::completion_fd)
       .def("layout", &ClientHandle::layout)
+      .def_property_readonly("has_layout", &ClientHandle::has_layout)
+      .def(
+          "expect_conflict",
+          [](ClientHandle& client, const Bytes& bucket, const std::string& conflict) {
+            client.expect_kind(bucket, object_kind_named(conflict).value());
+          },
+          py::arg("bucket"), py::arg("conflict"))
+      .def("cluster_time_ms",
+           [](const ClientHandle& client) { return client.cluster_time().milliseconds; })
       .def_property_readonly("in_flight", &ClientHandle::in_flight)
       .def_property_readonly("closed", &ClientHandle::is_closed)
       .def("take_events", [](ClientHandle& client) { return to_list(client.take_events()); })

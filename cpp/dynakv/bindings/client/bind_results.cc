@@ -235,12 +235,15 @@ void bind_results(py::module_& module) {
              return py::bytes(*value);
            })
       .def_property_readonly("context", &token_of)
+      .def_property_readonly("has_sessions",
+                             [](Got& got) { return traits_of(got.object().kind()).has_sessions; })
       .def_property_readonly(
           "answered", [](const Got& got) { return node_names(got.layout(), got.reply().answered); })
       .def_property_readonly(
           "fallbacks",
           [](const Got& got) { return node_names(got.layout(), got.reply().fallbacks); })
-      .def_property_readonly("read_at_ms", [](const Got& got) { return got.wall().milliseconds; })
+      .def_property_readonly("read_at_ms",
+                             [](const Got& got) { return got.read_at().milliseconds; })
       .def_property_readonly("all_answered",
                              [](const Got& got) { return got.reply().all_answered; })
       .def_property_readonly("strict", [](const Got& got) { return got.reply().is_strict; })

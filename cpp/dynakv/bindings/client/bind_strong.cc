@@ -95,8 +95,11 @@ py::tuple transaction_result(const Wrote& wrote, const Target& target) {
   strong::TransactionResult result = unwrap(strong::decode_result(wrote.reply.result));
   py::list items;
   for (auto& [key, object] : result.items) {
-    Got got({.object = std::move(object), .answered = wrote.reply.acked, .is_strict = true},
-            context_scope(target.first, target.second + key), wrote.layout, wrote.wall);
+    Got got({.object = std::move(object),
+             .answered = wrote.reply.acked,
+             .is_strict = true,
+             .time_ms = wrote.reply.time_ms},
+            context_scope(target.first, target.second + key), wrote.layout, wrote.now);
     const strong::Stamp version = strong::version_in(got.outline().context);
     items.append(py::make_tuple(py::bytes(key), version, std::move(got)));
   }
@@ -275,7 +278,7 @@ void bind_strong(py::module_& module) {
   module.def("newest_effects", &newest_effects, py::arg("replicas"));
   module.def(
       "absent_got",
-      [](const Target& name) { return Got(Bytes(), context_scope(name.first, name.second)); },
+      [](const Target& name) { return Got(Bytes(), context_scope(name.first, name.second), {}); },
       py::arg("name"));
 }
 

@@ -3,6 +3,7 @@
 #include <pybind11/stl.h>
 
 #include <limits>
+#include <optional>
 #include <utility>
 
 #include "dynakv/bindings/client/bind_client.h"
@@ -106,6 +107,7 @@ class RealBatch final : public BatchHandle {
  private:
   std::vector<Reply> take_replies() override { return batch_->take_results(); }
   std::shared_ptr<const Layout> layout() const override { return client_->newest_layout(); }
+  WallTime cluster_time() const override { return client_->cluster_time(); }
 
   std::shared_ptr<RealClient> client_;
   Owned<Batch> batch_;
@@ -194,7 +196,7 @@ py::object to_object(const RangeReply& reply) {
 
 /// The page as a list of (sort key, Got), and its cursor.
 py::object to_object(ItemRangeReply& page, const std::shared_ptr<const Layout>& layout,
-                     std::optional<WallTime> wall) {
+                     WallTime now) {
   const ReadOrigin origin{hash64(page.keyspace), page.asked_under};
   py::list items;
   for (auto& [sort_key, object] : page.items) {
@@ -203,9 +205,10 @@ py::object to_object(ItemRangeReply& page, const std::shared_ptr<const Layout>& 
                    .all_answered = page.all_answered,
                    .is_strict = true,
                    .explain = page.explain,
-                   .origin = origin};
+                   .origin = origin,
+                   .time_ms = page.time_ms};
     const std::uint64_t scope = context_scope(page.keyspace, page.collection + sort_key);
-    items.append(py::make_tuple(py::bytes(sort_key), Got(std::move(reply), scope, layout, wall)));
+    items.append(py::make_tuple(py::bytes(sort_key), Got(std::move(reply), scope, layout, now)));
   }
   return py::make_tuple(items, py::bytes(page.next));
 }
@@ -213,13 +216,12 @@ py::object to_object(ItemRangeReply& page, const std::shared_ptr<const Layout>& 
 }  // namespace
 
 py::object reply_to_python(Reply reply, const char* verb, std::uint64_t scope,
-                           const std::shared_ptr<const Layout>& layout,
-                           std::optional<WallTime> wall) {
+                           const std::shared_ptr<const Layout>& layout, WallTime now) {
   if (auto* got = get_if<GetReply>(&reply.outcome)) {
-    return py::cast(Got(std::move(*got), scope, layout, wall));
+    return py::cast(Got(std::move(*got), scope, layout, now));
   }
   if (auto* wrote = get_if<WriteReply>(&reply.outcome)) {
-    return py::cast(Wrote{std::move(*wrote), verb, scope, layout, wall});
+    return py::cast(Wrote{std::move(*wrote), verb, scope, layout, now});
   }
   if (auto* status = get_if<StatusReply>(&reply.outcome)) {
     return to_object(*status, layout.get());
@@ -231,7 +233,7 @@ py::object reply_to_python(Reply reply, const char* verb, std::uint64_t scope,
     return py::make_tuple(names, py::bytes(scanned->next));
   }
   if (auto* page = get_if<ItemRangeReply>(&reply.outcome)) {
-    return to_object(*page, layout, wall);
+    return to_object(*page, layout, now);
   }
   if (const auto* backup = get_if<BackupReply>(&reply.outcome)) {
     return py::bytes(backup->directory);
@@ -241,7 +243,7 @@ py::object reply_to_python(Reply reply, const char* verb, std::uint64_t scope,
         std::make_shared<const Layout>(unwrap(decode_layout(chosen->layout)))));
   }
   if (auto* error = get_if<ErrorReply>(&reply.outcome)) {
-    return to_exception(std::move(*error), {verb, scope, layout, wall});
+    return to_exception(std::move(*error), {verb, scope, layout, now});
   }
   return to_exception(Error{ErrorCode::protocol, "the node sent an unexpected reply type"});
 }
@@ -254,7 +256,7 @@ std::vector<Reply> BatchHandle::take() {
 py::object BatchHandle::to_result(Reply& reply, const std::shared_ptr<const Layout>& layout) const {
   const auto index = to_number(reply.operation);
   const std::uint64_t scope = index < requested_.scopes.size() ? requested_.scopes[index] : 0;
-  return reply_to_python(std::move(reply), requested_.verb, scope, layout, wall());
+  return reply_to_python(std::move(reply), requested_.verb, scope, layout, cluster_time());
 }
 
 py::list BatchHandle::take_all() {
@@ -278,7 +280,7 @@ py::object BatchHandle::take_one() {
 Client& RealClient::own() const {
   return client_.own([this](const Client& inherited) {
     if (is_closed_) raise_error({ErrorCode::closed, "the client is closed; connect again"});
-    return unwrap(inherited.reopen(*newest_layout_));
+    return unwrap(inherited.reopen(newest_layout_.get()));
   });
 }
 
@@ -294,6 +296,13 @@ std::vector<ClientEvent> RealClient::take_events() {
 SharedBatch RealClient::submit(std::vector<Operation> operations, Requested requested) {
   Client& client = own();
   if (is_closed_) raise_error({ErrorCode::closed, "the client is closed; connect again"});
+  if (!kinds_.empty() && !has_layout()) {
+    for (Operation& operation : operations) {
+      const auto kind = kinds_.find(bucket_of_keyspace(keyspace_of(operation)));
+      if (kind == kinds_.end()) continue;
+      std::visit([&](auto& its) { its.options.expected_kind = kind->second; }, operation);
+    }
+  }
   std::optional<WithoutGil> section;
   if (operations.size() > kSubmitWithLockMax) section.emplace();
   const std::uint64_t tag = requested.tag;
@@ -317,6 +326,10 @@ void RealClient::end_watch(WatchId watch) {
 
 std::shared_ptr<LayoutView> RealClient::layout() {
   std::shared_ptr<const Layout> newest = newest_layout();
+  if (newest == nullptr) {
+    raise_error({ErrorCode::no_nodes_available,
+                 "the client has not reached the cluster yet, so it has no layout"});
+  }
   if (!view_ || view_->shared() != newest) {
     view_ = std::make_shared<LayoutView>(std::move(newest));
   }

@@ -8,8 +8,9 @@
 #include <pybind11/pybind11.h>
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -30,11 +31,9 @@ struct Requested {
   std::uint64_t tag = 0;
 };
 
-/// A result or an exception, as Python sees a reply. `wall`: the reader's calendar clock, where it
-/// is not this machine's.
+/// A result or an exception, as Python sees a reply. `now`: the cluster's time.
 pybind11::object reply_to_python(Reply reply, const char* verb, std::uint64_t scope,
-                                 const std::shared_ptr<const Layout>& layout,
-                                 std::optional<WallTime> wall);
+                                 const std::shared_ptr<const Layout>& layout, WallTime now);
 
 class BatchHandle {
  public:
@@ -63,8 +62,7 @@ class BatchHandle {
   /// In the order of the operations; Reply::operation is the operation's index.
   virtual std::vector<Reply> take_replies() = 0;
   virtual std::shared_ptr<const Layout> layout() const = 0;
-  /// The reader's calendar clock, where it is not this machine's.
-  virtual std::optional<WallTime> wall() const { return std::nullopt; }
+  virtual WallTime cluster_time() const = 0;
 
   std::vector<Reply> take();
   pybind11::object to_result(Reply& reply, const std::shared_ptr<const Layout>& layout) const;
@@ -80,8 +78,14 @@ class ClientHandle {
 
   /// Throws ClosedError.
   virtual SharedBatch submit(std::vector<Operation> operations, Requested requested) = 0;
-  /// The newest layout; its ring is built once per version.
+  /// The newest layout; its ring is built once per version. Throws NoNodesAvailable unless
+  /// has_layout().
   virtual std::shared_ptr<LayoutView> layout() = 0;
+  virtual bool has_layout() { return true; }
+  /// The bucket's operations that start before there is a layout fail unless it has this kind.
+  virtual void expect_kind(const Bytes& /*bucket*/, ObjectKind /*kind*/) {}
+  /// See ReportedTime.
+  virtual WallTime cluster_time() const = 0;
   virtual void close() = 0;
   virtual bool is_closed() const = 0;
   virtual std::size_t in_flight() const = 0;
@@ -108,6 +112,9 @@ class RealClient final : public ClientHandle, public std::enable_shared_from_thi
 
   SharedBatch submit(std::vector<Operation> operations, Requested requested) override;
   std::shared_ptr<LayoutView> layout() override;
+  bool has_layout() override { return newest_layout_ != nullptr || newest_layout() != nullptr; }
+  void expect_kind(const Bytes& bucket, ObjectKind kind) override { kinds_[bucket] = kind; }
+  WallTime cluster_time() const override { return own().cluster_time(); }
   void close() override;
   bool is_closed() const override { return is_closed_; }
   std::size_t in_flight() const override { return own().in_flight(); }
@@ -131,6 +138,8 @@ class RealClient final : public ClientHandle, public std::enable_shared_from_thi
   std::shared_ptr<const Layout> newest_layout_;
   bool is_closed_ = false;
   std::shared_ptr<LayoutView> view_;
+  /// See expect_kind().
+  std::map<Bytes, ObjectKind, std::less<>> kinds_;
 };
 
 }  // namespace dynakv

@@ -83,8 +83,9 @@ py::object to_exception(ErrorReply reply, const Failed& failed) {
     fields["alive"] = reply.alive;
     fields["explain"] = explain_fields(reply.explain, failed.verb, failed.layout.get());
     fields["acked"] = py::tuple(py::cast(node_names(failed.layout.get(), reply.acked)));
-  } else if (code == ErrorCode::condition_failed) {
-    fields["result"] = py::cast(Got(std::move(reply.object), failed.scope, failed.wall));
+  } else if (code == ErrorCode::condition_failed && !reply.in_doubt) {
+    fields["result"] = py::cast(Got({.object = std::move(reply.object), .time_ms = reply.time_ms},
+                                    failed.scope, failed.layout, failed.now));
   }
   return make(error_python_class(code), reply.error.message, fields);
 }

@@ -26,7 +26,7 @@ struct Failed {
   /// Names the nodes; may be null.
   std::shared_ptr<const Layout> layout;
   /// As in Got.
-  std::optional<WallTime> wall;
+  WallTime now;
 };
 
 pybind11::object to_exception(const Error& error);

@@ -1,6 +1,5 @@
 #include "dynakv/bindings/common/results.h"
 
-#include <chrono>
 #include <utility>
 
 #include "dynakv/bindings/common/bind_errors.h"
@@ -17,13 +16,7 @@ std::vector<std::string> node_names(const Layout* layout, std::span<const NodeId
   return names;
 }
 
-WallTime Got::wall_now() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
-}
-
-Got got_of_stored(ObjectKind kind, Bytes stored, std::uint64_t scope,
-                  std::optional<WallTime> wall) {
+Got got_of_stored(ObjectKind kind, Bytes stored, std::uint64_t scope, WallTime wall) {
   if (kind == ObjectKind::strong) {
     strong::Value value = unwrap(strong::decode_record(stored)).value;
     if (strong::is_container(value)) {

@@ -40,14 +40,15 @@ std::vector<std::string> node_names(const Layout* layout, std::span<const NodeId
 /// The result of a get.
 class Got {
  public:
-  /// `wall` is the time of a reader whose calendar clock is not this machine's.
-  Got(Bytes encoded, std::uint64_t scope, std::optional<WallTime> wall = std::nullopt)
-      : encoded_(std::move(encoded)), scope_(scope), wall_(wall ? *wall : wall_now()) {}
-  Got(GetReply reply, std::uint64_t scope, std::shared_ptr<const Layout> layout,
-      std::optional<WallTime> wall = std::nullopt)
+  /// A stored object, whose values expire by `wall`.
+  Got(Bytes encoded, std::uint64_t scope, WallTime wall)
+      : encoded_(std::move(encoded)), scope_(scope), wall_(wall), read_at_(wall) {}
+  /// A node's reply, which has no expired values. `now` is the cluster's time as the client knows
+  /// it.
+  Got(GetReply reply, std::uint64_t scope, std::shared_ptr<const Layout> layout, WallTime now)
       : encoded_(std::move(reply.object)),
         scope_(scope),
-        wall_(wall ? *wall : wall_now()),
+        read_at_(reply.time_ms != 0 ? WallTime{reply.time_ms} : now),
         reply_(std::move(reply)),
         layout_(std::move(layout)) {}
 
@@ -60,18 +61,19 @@ class Got {
     return reply_.is_result ? std::optional<BytesView>(encoded_) : std::nullopt;
   }
   std::uint64_t scope() const { return scope_; }
-  /// When it was read. What was alive then stays in the result, however late it is looked at.
+  /// Values that have expired by this time are hidden. It is zero for a reply.
   WallTime wall() const { return wall_; }
+  /// The cluster's time of the read.
+  WallTime read_at() const { return read_at_; }
   /// The reply; its object is moved out.
   const GetReply& reply() const { return reply_; }
   const Layout* layout() const { return layout_.get(); }
 
  private:
-  static WallTime wall_now();
-
   Bytes encoded_;
   std::uint64_t scope_;
   WallTime wall_;
+  WallTime read_at_;
   GetReply reply_;
   std::shared_ptr<const Layout> layout_;
   std::optional<Object> decoded_;
@@ -79,8 +81,7 @@ class Got {
 
 /// What a read of this stored record alone would find; of a container, its type and size in words.
 /// `scope` and `wall` are as for a Got.
-Got got_of_stored(ObjectKind kind, Bytes stored, std::uint64_t scope,
-                  std::optional<WallTime> wall = std::nullopt);
+Got got_of_stored(ObjectKind kind, Bytes stored, std::uint64_t scope, WallTime wall);
 
 /// The result of a put or delete.
 struct Wrote {
@@ -89,7 +90,7 @@ struct Wrote {
   std::uint64_t scope = 0;
   std::shared_ptr<const Layout> layout;
   /// As for a Got.
-  std::optional<WallTime> wall;
+  WallTime now;
 
   /// Nil unless the write was a put: a register's deletion has a dot too.
   Dot value_dot() const { return std::string_view(verb) == "put" ? reply.dot : Dot{}; }

@@ -41,10 +41,7 @@ class SimBatch final : public BatchHandle {
     return replies;
   }
   std::shared_ptr<const Layout> layout() const override { return client_->layout()->shared(); }
-  std::optional<WallTime> wall() const override {
-    if (operations_.empty()) return std::nullopt;
-    return client_->simulation().record(operations_.back()).wall;
-  }
+  WallTime cluster_time() const override { return client_->cluster_time(); }
 
   std::shared_ptr<SimClient> client_;
   std::vector<OperationId> operations_;
@@ -64,6 +61,8 @@ std::shared_ptr<LayoutView> SimClient::layout() {
   }
   return view_;
 }
+
+WallTime SimClient::cluster_time() const { return simulation_->cluster_time_of(index_); }
 
 void SimClient::check_is_open() const {
   if (is_closed_) raise_error({ErrorCode::closed, "the client is closed; create a new one"});

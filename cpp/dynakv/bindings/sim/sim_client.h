@@ -19,6 +19,7 @@ class SimClient final : public ClientHandle, public std::enable_shared_from_this
 
   SharedBatch submit(std::vector<Operation> operations, Requested requested) override;
   std::shared_ptr<LayoutView> layout() override;
+  WallTime cluster_time() const override;
   /// Operations in flight continue; no new ones can be started.
   void close() override { is_closed_ = true; }
   bool is_closed() const override { return is_closed_; }

@@ -86,11 +86,16 @@ void SimHandle::begin(int client, Operation operation) {
   simulation_.start(client, std::move(operation));
 }
 
+WallTime SimHandle::cluster_time_of(int client) {
+  const Now now = simulation_.now_at(simulation_.host_of_client(client));
+  return simulation_.session(client).cluster_time().at(now);
+}
+
 void SimHandle::note_reply(int client, const Reply& reply) {
   SimRecord& record = records_[static_cast<std::size_t>(reply.operation) - 1];
   if (record.reply) return;  // it came while the operation was being cancelled
   record.ended = simulation_.now();
-  record.wall = simulation_.wall_of(simulation_.host_of_client(client));
+  record.wall = cluster_time_of(client);
   record.reply = reply;
   if (const auto waiter = on_reply_.extract(reply.operation)) waiter.mapped()();
 }

@@ -41,6 +41,8 @@ class SimHandle {
   /// `on_end` is called with the reply, which may be at once. A fork does not call it.
   OperationId start(int client, Operation operation, std::function<void()> on_end);
   void cancel(int client, OperationId operation);
+  /// As that client knows it.
+  WallTime cluster_time_of(int client);
   void await_change(int client, WatchWait wait, std::function<void()> on_end);
   /// By operation: number i has OperationId i + 1.
   const std::vector<SimRecord>& records() const { return records_; }

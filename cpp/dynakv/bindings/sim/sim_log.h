@@ -47,7 +47,7 @@ struct SimRecord {
   Operation operation;
   Instant started;
   Instant ended;
-  /// The client's calendar clock when the reply came.
+  /// The cluster's time, as the client knew it when the reply came.
   WallTime wall;
   /// Nothing while the operation is on its way.
   std::optional<Reply> reply;

@@ -121,7 +121,9 @@ Task<> delete_window(const RoutedCall& call, std::span<const EncodedItem> items,
   for (const Outcome& outcome : outcomes) {
     const auto* failed = get_if<ErrorReply>(&outcome);
     if (failed == nullptr) ++deleted;
-    if (failed != nullptr && (failure == nullptr || failed->in_doubt)) failure = failed;
+    // A strong item that has changed since the read stays.
+    if (failed == nullptr || failed->error.code == ErrorCode::condition_failed) continue;
+    if (failure == nullptr || failed->in_doubt) failure = failed;
   }
   if (failure != nullptr) throw RequestFailed(failure->error, failure->in_doubt);
 }

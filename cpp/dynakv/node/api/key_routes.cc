@@ -87,6 +87,7 @@ void set_conditions(WriteOperation& write, const WriteConditions& given) {
   if (overwrite) write.precondition = Precondition::overwrite;
   if (if_absent) write.precondition = Precondition::if_absent;
   if (if_unchanged) write.precondition = Precondition::if_context;
+  write.empties_key = write.kind == WriteKind::remove && !write.has_context;
 }
 
 /// The key of one operation of a batch, as it is stored.

@@ -65,7 +65,7 @@ constexpr std::string_view kDocument = R"json({
           "content": {"*/*": {}}},
         "404": "!Problem", "409": "!Problem"}},
     "put": {"operationId": "put",
-      "summary": "Replace the versions that the context covers; others remain as siblings.",
+      "summary": "Replace the versions that the context covers; others remain, or fail the write.",
       "parameters": ["@context", "@ifMatch", "@ifNoneMatch", "@r", "@w", "@ttl", "@overwrite",
           "@if_unchanged", "@sloppy", "@timeout"],
       "requestBody": {"content": {"application/octet-stream": {"schema": {"type": "string",
@@ -139,7 +139,7 @@ constexpr std::string_view kDocument = R"json({
     "key": {"in": "path", "required": true,
         "schema": {"type": "string", "minLength": 1, "maxLength": 4096}},
     "context": {"name": "DynaKV-Context", "in": "header",
-        "description": "From a read or write of this key.",
+        "description": "From a read or write of this key. In a strong bucket, it is a condition.",
       "schema": {"type": "string"}},
     "ifNoneMatch": {"name": "If-None-Match", "in": "header",
         "description": "* for no value; in a strong bucket also tags that it must not have.",
@@ -245,7 +245,7 @@ constexpr std::string_view kTypedPath = R"json({"parameters": ["@bucket", "@key"
         "exists": {"type": "boolean"}}}}}},
 "delete": {"summary": "Delete the key, whatever its type.",
     "parameters": ["@context", "@r", "@w", "@sloppy", "@timeout"],
-  "responses": {"204": "!Written"}}})json";
+  "responses": {"204": "!Written", "412": "!Problem"}}})json";
 
 Json typed_path(const Json& type) {
   Json path = Json::parse(kTypedPath);

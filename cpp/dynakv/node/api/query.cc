@@ -105,6 +105,7 @@ OperationOptions Query::options(const char* quorum) const {
 OperationOptions Query::key_options(const char* quorum) const {
   OperationOptions of_key = options(quorum);
   of_key.accepts_one_owner = true;
+  of_key.confirms_absence = true;
   return of_key;
 }
 

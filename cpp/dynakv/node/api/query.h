@@ -28,7 +28,8 @@ class Query {
   std::uint32_t page_size() const;
   /// `sloppy`, `timeout`, and the quorum with this name.
   OperationOptions options(const char* quorum) const;
-  /// The same for a key that the client has named, whose sloppy read one owner may answer.
+  /// The same for a key that the client has named, whose sloppy read one owner may answer if it
+  /// has a value.
   OperationOptions key_options(const char* quorum) const;
 
   /// This query with one parameter replaced, from its question mark on.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -17,10 +18,14 @@ namespace {
 
 /// Longest wait for members that do not answer, once the layout is known: the others can serve.
 constexpr Duration kSettleTimeMax = milliseconds(500);
+/// How long all contact points must have failed before a refused login ends the wait. A node may
+/// not have heard of a new password yet.
+constexpr Duration kRefusedTimeMin = seconds(1);
 constexpr Duration kWaitSlice = milliseconds(20);
 
 Error no_nodes(const std::vector<std::string>& contact_points, const ClientBoard& board) {
-  std::string text = "no contact point returned a layout:";
+  std::string text = board.is_login_refused ? "the cluster refused this client's credentials:"
+                                            : "no contact point returned a layout:";
   for (const std::string& address : contact_points) {
     const auto found = board.contact_errors.find(address);
     text +=
@@ -28,7 +33,8 @@ Error no_nodes(const std::vector<std::string>& contact_points, const ClientBoard
         (found == board.contact_errors.end() ? "no answer, or the node has not joined a cluster yet"
                                              : found->second);
   }
-  return {ErrorCode::no_nodes_available, std::move(text)};
+  return {board.is_login_refused ? ErrorCode::auth : ErrorCode::no_nodes_available,
+          std::move(text)};
 }
 
 }  // namespace
@@ -40,11 +46,17 @@ struct Client::Parts {
     ClientCredentials credentials;
   };
 
-  Parts(Arguments given, ClientDoor door, const Layout* layout)
+  /// What a client learned before a fork.
+  struct Known {
+    const Layout* layout = nullptr;
+    WallTime time;
+  };
+
+  Parts(Arguments given, ClientDoor door, const Known& known)
       : arguments(std::move(given)),
         loop(arguments.contact_points, arguments.options, Random(os::random_seed()),
              std::move(door)) {
-    if (layout != nullptr) loop.set_layout(*layout);
+    if (known.layout != nullptr) loop.set_layout(*known.layout, known.time);
     thread = std::thread([this] {
       os::name_thread("dynakv client");
       loop.run();
@@ -52,7 +64,7 @@ struct Client::Parts {
   }
   ~Parts() { end(); }
 
-  static Result<std::shared_ptr<Parts>> start(const Arguments& arguments, const Layout* layout);
+  static Result<std::shared_ptr<Parts>> start(const Arguments& arguments, const Known& known);
   static std::shared_ptr<Batch> submit(const std::shared_ptr<Parts>& self,
                                        std::shared_ptr<Batch::Parts> batch);
 
@@ -69,7 +81,7 @@ struct Client::Parts {
 };
 
 Result<std::shared_ptr<Client::Parts>> Client::Parts::start(const Arguments& arguments,
-                                                            const Layout* layout) {
+                                                            const Known& known) {
   const ClientCredentials& credentials = arguments.credentials;
   ClientDoor door{nullptr, credentials.login};
   const bool has_login = !credentials.login.user.empty();
@@ -86,7 +98,7 @@ Result<std::shared_ptr<Client::Parts>> Client::Parts::start(const Arguments& arg
     door.tls = std::move(*loaded);
   }
   return start_with_resources([&]() -> Result<std::shared_ptr<Parts>> {
-    return std::make_shared<Parts>(arguments, std::move(door), layout);
+    return std::make_shared<Parts>(arguments, std::move(door), known);
   });
 }
 
@@ -100,11 +112,14 @@ Result<std::unique_ptr<Client>> Client::connect(std::vector<std::string> contact
   for (const std::string& address : contact_points) {
     if (const Status valid = validate_dialled(address); !valid) return fail(valid.error());
   }
-  auto begun = Parts::start({contact_points, std::move(options), credentials}, nullptr);
+  auto begun = Parts::start({contact_points, std::move(options), credentials}, {});
   if (!begun) return fail(begun.error());
   auto parts = std::move(*begun);
+  if (connect_timeout == Duration{}) return std::unique_ptr<Client>(new Client(std::move(parts)));
+  const std::size_t contact_count = std::set(contact_points.begin(), contact_points.end()).size();
   const Instant start = system_now().steady;
   Instant layout_at = Instant::far_future();
+  Instant unrefused_at = start;
   for (;;) {
     const bool connected = parts->loop.wait_connected(kWaitSlice);
     const ClientBoard board = parts->loop.board();
@@ -115,12 +130,13 @@ Result<std::unique_ptr<Client>> Client::connect(std::vector<std::string> contact
       if (board.ended) return fail(ErrorCode::internal, "the client's I/O thread has stopped");
       return std::unique_ptr<Client>(new Client(std::move(parts)));
     }
-    if (late) return fail(no_nodes(contact_points, board));
+    if (!board.is_login_refused || board.contact_errors.size() < contact_count) unrefused_at = now;
+    if (late || now - unrefused_at >= kRefusedTimeMin) return fail(no_nodes(contact_points, board));
   }
 }
 
-Result<std::unique_ptr<Client>> Client::reopen(const Layout& layout) const {
-  auto parts = Parts::start(parts_->arguments, &layout);
+Result<std::unique_ptr<Client>> Client::reopen(const Layout* layout) const {
+  auto parts = Parts::start(parts_->arguments, {layout, cluster_time()});
   if (!parts) return fail(parts.error());
   return std::unique_ptr<Client>(new Client(std::move(*parts)));
 }
@@ -162,6 +178,8 @@ std::vector<std::shared_ptr<Batch>> Client::drain() { return parts_->loop.comple
 NodeId Client::id() const { return parts_->loop.id(); }
 
 std::shared_ptr<const Layout> Client::layout() const { return parts_->loop.board().layout; }
+
+WallTime Client::cluster_time() const { return parts_->loop.cluster_time(); }
 
 std::size_t Client::in_flight() const { return parts_->loop.in_flight(); }
 

@@ -91,14 +91,16 @@ struct ClientCredentials {
 class Client {
  public:
   /// Asks the contact points ("host:port" each) for the layout and connects to its members.
-  /// Errors: invalid_argument; no_nodes_available, with the reason for each address; overloaded,
-  /// when the system has no threads, memory or descriptors left.
+  /// With a `connect_timeout` of zero, it does so in the background.
+  /// Errors: invalid_argument; auth or no_nodes_available, with the reason for each address;
+  /// overloaded, when the system has no threads, memory or descriptors left.
   static Result<std::unique_ptr<Client>> connect(std::vector<std::string> contact_points,
                                                  ClientOptions options, Duration connect_timeout,
                                                  const ClientCredentials& credentials = {});
-  /// A new client with the same arguments, which begins with this layout and connects in the
-  /// background. It takes no lock of this client, so a forked child may call it. Errors: as above.
-  Result<std::unique_ptr<Client>> reopen(const Layout& layout) const;
+  /// A new client with the same arguments, which begins with this layout, if any, and connects in
+  /// the background. It takes no lock of this client, so a forked child may call it. Errors: as
+  /// above.
+  Result<std::unique_ptr<Client>> reopen(const Layout* layout) const;
 
   /// Closes.
   ~Client();
@@ -129,8 +131,10 @@ class Client {
   std::vector<std::shared_ptr<Batch>> drain();
 
   NodeId id() const;
-  /// The newest layout that was learned; never null.
+  /// The newest layout that was learned; null until a node has sent one.
   std::shared_ptr<const Layout> layout() const;
+  /// See ReportedTime.
+  WallTime cluster_time() const;
   /// Operations that have not ended.
   std::size_t in_flight() const;
   ClientCounters counters() const;

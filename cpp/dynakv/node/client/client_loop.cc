@@ -56,6 +56,7 @@ ClientLoop::ClientLoop(std::vector<std::string> contact_points, const ClientOpti
              {.message_bytes_max = kClientMessageBytesMax, .login = std::move(door.login)}, *this,
              random.stream("links")) {
   if (tls_ != nullptr) links_.set_filters(*tls_);
+  publish_time();
   session_.on_retry = [this](const NodeError& error) {
     note_event(false, "retrying a request that failed at node " +
                           name_in(layout_.get(), error.node) + ": " +
@@ -63,7 +64,9 @@ ClientLoop::ClientLoop(std::vector<std::string> contact_points, const ClientOpti
   };
 }
 
-void ClientLoop::set_layout(const Layout& layout) {
+void ClientLoop::set_layout(const Layout& layout, WallTime cluster_time) {
+  session_.cluster_time().note(link_now().steady, cluster_time.milliseconds);
+  publish_time();
   session_.set_layout(link_now(), layout, out_);
   board_.layout = std::make_shared<const Layout>(layout);
 }
@@ -145,6 +148,7 @@ void ClientLoop::help(const Batch::Parts& batch, Duration timeout) {
 }
 
 void ClientLoop::end_turn() {
+  publish_time();
   do {
     run_timers();
     follow_layout();
@@ -177,13 +181,16 @@ void ClientLoop::run_timers() {
 }
 
 void ClientLoop::handle_refusal(const Refusal& refusal) {
-  is_login_revoked_ = has_login_ && refusal.error.code == ErrorCode::auth && layout_ != nullptr &&
+  // Once there is a layout, a node of another cluster refuses with the same code.
+  is_login_refused_ = (has_login_ || layout_ == nullptr) && refusal.error.code == ErrorCode::auth &&
                       links_.up_count() == 0;
-  if (is_login_revoked_) session_.fail_all(refusal.error, out_);
+  changed_ = true;
+  // Before that, another contact point may still accept the client.
+  if (is_login_refused_ && layout_ != nullptr) session_.fail_all(refusal.error, out_);
 }
 
 void ClientLoop::handle_peer_up(const Hello& hello) {
-  is_login_revoked_ = false;
+  is_login_refused_ = false;
   handshake_failure_.clear();
   unreachable_.erase(hello.address);
   note_event(false, "connected to node " + hello.name + " at " + hello.address);
@@ -428,7 +435,7 @@ void ClientLoop::end_operation(Reply&& reply) {
   if (failed != nullptr && failed->error.code == ErrorCode::no_nodes_available &&
       !handshake_failure_.empty()) {
     failed->error.message += "; " + handshake_failure_;
-    if (is_login_revoked_) failed->error.code = ErrorCode::auth;
+    if (is_login_refused_) failed->error.code = ErrorCode::auth;
   }
   finish_place(place, std::move(reply));
 }
@@ -449,6 +456,7 @@ void ClientLoop::publish() {
   if (!std::exchange(changed_, false)) return;
   board_.layout = layout_;
   board_.contact_errors = contact_errors_;
+  board_.is_login_refused = is_login_refused_;
   board_.connected =
       layout_ != nullptr && links_.up_count() > 0 && links_.peers().targets_are_settled();
   board_changed_.notify_all();
@@ -475,6 +483,14 @@ bool ClientLoop::wait_connected(Duration timeout) const {
   std::unique_lock lock(board_mutex_);
   return board_changed_.wait_for(lock, std::chrono::nanoseconds(timeout.nanoseconds),
                                  [this] { return board_.connected || board_.ended; });
+}
+
+void ClientLoop::publish_time() {
+  time_offset_.store(session_.cluster_time().offset(link_now()), std::memory_order_relaxed);
+}
+
+WallTime ClientLoop::cluster_time() const {
+  return ReportedTime::time_at(system_now().steady, time_offset_.load(std::memory_order_relaxed));
 }
 
 ClientBoard ClientLoop::board() const {

@@ -37,6 +37,7 @@ struct ClientBoard {
   /// Has a layout and has tried every member once.
   bool connected = false;
   bool ended = false;
+  bool is_login_refused = false;
   /// The last thing that went wrong with each contact point.
   std::map<std::string, std::string> contact_errors;
   ClientCounters counters;
@@ -55,7 +56,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
              ClientDoor door);
 
   /// REQUIRES: run() has not begun.
-  void set_layout(const Layout& layout);
+  void set_layout(const Layout& layout, WallTime cluster_time);
   void run();
   void submit(std::shared_ptr<Batch::Parts> batch);
   /// Takes the turns on this thread until the batch is done or the time is over, unless another
@@ -75,6 +76,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   /// Waits until the client is connected or has ended; false at the timeout.
   bool wait_connected(Duration timeout) const;
   ClientBoard board() const;
+  WallTime cluster_time() const;
   const NodeId& id() const { return id_; }
   std::size_t in_flight() const { return in_flight_.load(std::memory_order_relaxed); }
   CompletionQueue& completions() { return completions_; }
@@ -123,6 +125,7 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   void follow_layout();
   void note_event(bool is_warning, std::string text);
   void publish();
+  void publish_time();
   void close();
 
   const std::vector<std::string> contact_points_;
@@ -146,8 +149,8 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   /// The last one since a connection succeeded; it explains why no node can be reached.
   std::string handshake_failure_;
   const bool has_login_;
-  /// The password was valid, but every connection has ended and a node has refused it since.
-  bool is_login_revoked_ = false;
+  /// No node is connected, and the last refusal was of the client's credentials.
+  bool is_login_refused_ = false;
   std::shared_ptr<const Layout> layout_;
   std::uint64_t followed_layout_ = 0;
   bool dials_contacts_ = false;
@@ -175,6 +178,8 @@ class ClientLoop final : private LinksHandler, private ReactorHandler {
   std::atomic<bool> is_corked_{false};
   std::atomic<bool> end_requested_{false};
   std::atomic<std::size_t> in_flight_{0};
+  /// ReportedTime::offset() of the session.
+  std::atomic<std::int64_t> time_offset_{0};
   mutable std::mutex board_mutex_;
   mutable std::condition_variable board_changed_;
   ClientBoard board_;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <type_traits>
 #include <variant>
 
 #include "dynakv/domain/bucket/bucket.h"
@@ -38,6 +39,11 @@ struct OperationOptions {
   QuorumSize prior_quorum = QuorumSize::bucket_default();
   /// Of a get, an overwrite or a delete: a sloppy read may succeed with one complete owner.
   bool accepts_one_owner = false;
+  /// Of a get whose caller cannot tell a sloppy result: if that has no value, R owners are asked.
+  /// REQUIRES: the get carries no operation.
+  bool confirms_absence = false;
+  /// The operation fails if its bucket has another kind.
+  std::optional<ObjectKind> expected_kind;
 };
 
 /// The result of a provisional get, when the application has received it.
@@ -61,7 +67,8 @@ struct WriteOperation {
   Bytes key;
   WriteKind kind = WriteKind::put;
   Precondition precondition = Precondition::none;
-  /// An explicit context replaces what the flow remembers.
+  /// An explicit context replaces what the flow remembers. Where a write would destroy a value that
+  /// this context does not cover, it implies `if_context`; see enforce_context().
   bool has_context = false;
   Context context;
   std::uint64_t context_scope = 0;
@@ -84,9 +91,10 @@ struct WriteOperation {
   /// Of `if_context` in a bucket with siblings: where the condition cannot be decided, the value
   /// is stored anyway, and may become a sibling.
   bool is_condition_optional = false;
-  /// Of a delete without a context: if its session knows the key, but no live value of it, the
-  /// delete reads first. Should that read fail, it removes only what the session has seen.
-  bool reads_if_absent = false;
+  /// Of a delete without a context: it fails in doubt if a value survives. It also reads first,
+  /// unless its session's last access to the key was a read that returned a value. Should the read
+  /// fail, it continues only if the session knows a live value.
+  bool empties_key = false;
   /// See WriteRequest::order.
   WriteOrder order = WriteOrder::any_owner;
 };
@@ -130,5 +138,18 @@ struct RangeOperation {
 
 using AnyOperation =
     std::variant<GetOperation, WriteOperation, StatusOperation, ScanOperation, RangeOperation>;
+
+/// Empty if the operation concerns no single bucket.
+inline BytesView keyspace_of(const AnyOperation& operation) {
+  return std::visit(
+      []<typename Kind>(const Kind& its) -> BytesView {
+        if constexpr (std::is_same_v<Kind, ScanOperation>) {
+          return its.question.bucket;
+        } else {
+          return its.bucket;
+        }
+      },
+      operation);
+}
 
 }  // namespace dynakv

@@ -41,6 +41,12 @@ std::optional<std::size_t> data_bytes_in(const Body& reply) {
   return std::nullopt;
 }
 
+std::int64_t time_in(const Body& reply) {
+  if (const auto* written = get_if<WriteReply>(&reply)) return written->time_ms;
+  const auto* items = get_if<ItemRangeReply>(&reply);
+  return items != nullptr ? items->time_ms : 0;
+}
+
 RequestId as_request(OperationId id) { return static_cast<RequestId>(to_number(id)); }
 OperationId as_operation(RequestId id) { return static_cast<OperationId>(to_number(id)); }
 
@@ -210,6 +216,7 @@ void ClientSession::handle_message(Now now, const NodeId& from, Message&& messag
     return send_waiting(now, from, out);
   }
   if (const auto* reply = get_if<LayoutReply>(&message.body)) {
+    time_.note(now.steady, reply->time_ms);
     if (layouts_.handle_reply(now, from, *reply, out)) retry_under_layout(now, out);
     if (message.id == RequestId{}) return;
   }
@@ -318,6 +325,10 @@ void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
   if (auto error = StrongRequests::why_not_retry(view_, pending)) {
     return finish(pending, std::move(*error), out);
   }
+  if (const Status fits = pending.check_kind(view_); !fits) {
+    return finish(pending, refused(fits.error()), out);
+  }
+  pending.enforce_context(view_);
   pending.defer_overwrite(view_);
   strong_.prepare(view_, pending);
   if (pending.sequence != 0 && pending.deadline - now.steady > strong::kRetryTimeMax) {
@@ -516,6 +527,7 @@ PendingOperation* ClientSession::take_asker(Now now, const Origin& answer) {
 void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message, Outbox& out) {
   PendingOperation* pending = take_asker(now, {from, message.id});
   Body& body = message.body;
+  time_.note(now.steady, time_in(body));
   if (pending == nullptr) {
     if (const auto* clock = get_if<ClockReading>(&body);
         clock != nullptr && view_.has_strong_buckets()) {
@@ -595,6 +607,7 @@ void ClientSession::handle_direct_answer(Now now, const NodeId& from, Message&& 
 
 void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetReply&& reply,
                                      Outbox& out) {
+  time_.note(now.steady, reply.time_ms);
   if (pending.deferred_write) {
     pending.target = {};
     const auto read = SeenVersion::of_object(reply.object);
@@ -602,15 +615,14 @@ void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetRepl
     pending.has_read_sloppily = !reply.is_strict;
     return resume_write(now, pending, read->context, out);
   }
+  if (pending.try_confirm_absence(reply)) return attempt(now, pending, out);
   const auto verdict = sessions_.check_read(pending, reply);
   if (!verdict) return finish(pending, refused(verdict.error()), out);
   switch (*verdict) {
     case SessionGuarantees::ReadVerdict::accepted:
       return finish(pending, std::move(reply), out);
     case SessionGuarantees::ReadVerdict::overtaken:
-      // No owner is at fault, so the attempt does not count.
-      pending.attempts = std::max(pending.attempts - 1, 0);
-      pending.target = {};
+      pending.excuse_attempt();
       return attempt(now, pending, out);
     case SessionGuarantees::ReadVerdict::stale:
       return follow(now, pending, retry_policy_.after_stale_read(pending), out);
@@ -676,9 +688,8 @@ void ClientSession::finish(PendingOperation& pending, Reply::Outcome&& outcome, 
   drop_attempt(pending);
   deadlines_.remove(pending.deadline, as_request(pending.operation));
   strong_.release(pending);
-  if (pending.last_round && holds_alternative<ErrorReply>(outcome)) {
-    outcome = std::move(*pending.last_round);
-  }
+  if (!holds_alternative<WriteReply>(outcome)) sessions_.note_failed(pending);
+  pending.conclude(outcome);
   out.reply(pending.operation, std::move(outcome));
   operations_.erase(pending.operation);
 }

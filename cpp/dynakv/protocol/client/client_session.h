@@ -38,6 +38,7 @@
 #include "dynakv/protocol/client/overdue_attempts.h"
 #include "dynakv/protocol/client/pending_operation.h"
 #include "dynakv/protocol/client/replica_selector.h"
+#include "dynakv/protocol/client/reported_time.h"
 #include "dynakv/protocol/client/retry_policy.h"
 #include "dynakv/protocol/client/session_guarantees.h"
 #include "dynakv/protocol/client/strong_requests.h"
@@ -84,6 +85,7 @@ class ClientSession final : public Greeter {
   std::uint64_t layout_revision() const;
   /// For a WatchTable that shares the session's connections.
   LayoutTracker& layouts() { return layouts_; }
+  ReportedTime& cluster_time() { return time_; }
 
   /// These will be started next; the processor fetches what their flows have seen meanwhile.
   /// Nothing changes.
@@ -174,6 +176,7 @@ class ClientSession final : public Greeter {
   Random random_;
   NodeId id_;
   LayoutTracker layouts_;
+  ReportedTime time_;
   const ClusterView& view_ = layouts_.view();
   SessionGuarantees sessions_{view_, options_.session_context_count_max};
   NodeHealth health_{view_, options_.silent_after};

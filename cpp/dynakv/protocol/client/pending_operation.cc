@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "dynakv/base/check.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/protocol/config/canary.h"
@@ -12,6 +13,7 @@
 #include "dynakv/protocol/messages/client/scan_messages.h"
 #include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
+#include "dynakv/protocol/requests/scans/scan_replica.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 #include "dynakv/protocol/routing/write_order.h"
@@ -170,6 +172,43 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                        .wants_objects = status.wants_objects};
 }
 
+Status PendingOperation::check_kind(const ClusterView& view) const {
+  const auto expected = std::visit([](const auto& its) { return its.options.expected_kind; }, what);
+  if (!expected || !view.has_layout()) return {};
+  const BytesView keyspace = keyspace_of(what);
+  const ObjectKind kind = view.layout().properties_of(keyspace).kind;
+  if (kind == *expected) return {};
+  return fail(ErrorCode::invalid_argument, title_of_bucket(keyspace) + " has conflict='" +
+                                               std::string(traits_of(kind).name) + "', not '" +
+                                               std::string(traits_of(*expected).name) + "'");
+}
+
+void PendingOperation::enforce_context(const ClusterView& view) {
+  auto* write = std::get_if<WriteOperation>(&what);
+  if (write == nullptr || !write->has_context || write->precondition != Precondition::none ||
+      !view.has_layout()) {
+    return;
+  }
+  const ObjectKind kind = view.layout().properties_of(write->bucket).kind;
+  if ((write->kind == WriteKind::put && traits_of(kind).has_entries) ||
+      (write->kind == WriteKind::remove && kind == ObjectKind::strong)) {
+    write->precondition = Precondition::if_context;
+  }
+}
+
+bool PendingOperation::try_confirm_absence(const GetReply& reply) {
+  auto& get = std::get<GetOperation>(what);
+  if (reply.is_strict || !get.options.confirms_absence || doubts_absence) return false;
+  DYNAKV_CHECK(get.operation.empty());
+  // The coordinator has removed the expired values.
+  if (!reply.object.empty() && shows_value(reply.object, WallTime{}).value_or(true)) return false;
+  doubts_absence = true;
+  get.options.mode = QuorumMode::strict;
+  get.options.accepts_one_owner = false;
+  excuse_attempt();
+  return true;
+}
+
 // A request can end before its deadline: it is cancelled, or its connection breaks and a second
 // attempt succeeds. No deadline stops the first attempt then, but its context cannot cover a later
 // write.
@@ -230,6 +269,11 @@ bool PendingOperation::try_next_round(const WriteReply& reply) {
   return true;
 }
 
+void PendingOperation::excuse_attempt() {
+  attempts = std::max(attempts - 1, 0);
+  target = {};
+}
+
 void PendingOperation::count_doubtful_attempt() {
   maybe_applied = true;
   previous = std::exchange(stored, {});
@@ -279,6 +323,26 @@ ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_o
       error.node_errors.push_back({node, ErrorCode::timeout});
   }
   return error;
+}
+
+void PendingOperation::conclude(Reply::Outcome& outcome) {
+  if (auto* error = get_if<ErrorReply>(&outcome); error != nullptr && last_round) {
+    outcome = std::move(*last_round);
+  } else if (error != nullptr && doubts_absence && error_is_retryable(error->error.code)) {
+    // The node's own message would advise a sloppy read.
+    error->error.message =
+        "the nodes that answered have no value, but too few owners answered to confirm that the "
+        "key is absent; retry when more owners are reachable, or use a lower r";
+  }
+  const auto* written = get_if<WriteReply>(&outcome);
+  if (written == nullptr || !written->has_siblings) return;
+  const auto* write = deferred_write ? deferred_write.get() : std::get_if<WriteOperation>(&what);
+  if (write == nullptr || !write->empties_key) return;
+  outcome = ErrorReply{.error = {ErrorCode::condition_failed,
+                                 "the key still has a value, which was written after the read that "
+                                 "this delete was based on; the values that were read are deleted; "
+                                 "delete again to remove the rest"},
+                       .in_doubt = true};
 }
 
 }  // namespace dynakv

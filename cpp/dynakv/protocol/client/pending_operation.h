@@ -14,6 +14,7 @@
 #include "dynakv/protocol/client/client_operations.h"
 #include "dynakv/protocol/machine/outbox.h"
 #include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
 #include "dynakv/protocol/messages/client/get_request.h"
 #include "dynakv/protocol/messages/client/node_error.h"
 #include "dynakv/protocol/messages/client/write_reply.h"
@@ -91,6 +92,8 @@ struct PendingOperation {
   bool is_numbered = false;
   /// The read returned less than its session has seen, and now asks all owners.
   bool ask_all = false;
+  /// A sloppy read found no value, and the get now asks for a strict quorum.
+  bool doubts_absence = false;
   /// It is retried once it is known whether the client or the node has the older layout.
   bool waits_for_layout = false;
   /// It is queued in the ClientPacer; no attempt is in flight.
@@ -138,6 +141,14 @@ struct PendingOperation {
   /// The same for a get. REQUIRES: the operation is one.
   GetRequest make_get_request(Instant now, LayoutVersion version) const;
 
+  /// Errors: invalid_argument, if the bucket is not of OperationOptions::expected_kind.
+  Status check_kind(const ClusterView& view) const;
+  /// Makes an explicit context the condition of a put to a `crdt` or strong bucket, and of a strong
+  /// delete. A delete in a `crdt` bucket spares unseen values by itself.
+  void enforce_context(const ClusterView& view);
+  /// Makes a get strict if this reply reports an absence that only owners may report.
+  bool try_confirm_absence(const GetReply& reply);
+
   /// Turns an overwrite into a get of the context to replace, if its bucket writes by context.
   void defer_overwrite(const ClusterView& view);
   /// Turns that get back into the write, which then replaces `read`.
@@ -146,6 +157,8 @@ struct PendingOperation {
   /// conditional write between the read and the delete would otherwise undo it (I44).
   bool try_next_round(const WriteReply& reply);
 
+  /// Ends an attempt that is repeated although no node is at fault, so that it does not count.
+  void excuse_attempt();
   /// The attempt may have been applied, so the next one gets a higher number. Call it once for
   /// each.
   void count_doubtful_attempt();
@@ -156,6 +169,8 @@ struct PendingOperation {
   void admit_doubt(ErrorReply& error) const;
   /// The error to report at the deadline. `awaited_owners` is null unless a direct read is open.
   ErrorReply deadline_error(const std::vector<NodeId>* awaited_owners) const;
+  /// Turns the outcome of the last attempt into that of the whole operation.
+  void conclude(Reply::Outcome& outcome);
 };
 
 }  // namespace dynakv

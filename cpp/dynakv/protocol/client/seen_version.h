@@ -16,6 +16,8 @@ struct SeenVersion {
   Context context;
   /// The covered events that still had values, sorted. All other covered events were removed.
   ShortList<Dot> live;
+  /// The session has written the key, or tried to, since it last read it.
+  bool is_written = false;
 
   /// Of an encoded object; empty bytes are an absent object. Errors: corruption.
   static Result<SeenVersion> of_object(BytesView encoded);

@@ -54,10 +54,10 @@ void SessionGuarantees::begin_write(WriteOperation& write, PendingOperation& pen
   write.context_scope = pending.scope;
   if (seen != nullptr && write.precondition == Precondition::none) {
     write.context = seen->context;
-    if (write.reads_if_absent && seen->live.empty() &&
+    if (write.empties_key && (seen->is_written || seen->live.empty()) &&
         traits_of(view_.layout().properties_of(write.bucket).kind).writes_by_context) {
       write.precondition = Precondition::overwrite;
-      pending.write_deadline.emplace();
+      if (!seen->live.empty()) pending.write_deadline.emplace();
     }
   } else if (write.kind == WriteKind::remove) {
     write.precondition = Precondition::overwrite;
@@ -141,7 +141,7 @@ void SessionGuarantees::note_write(const PendingOperation& pending, const WriteR
   if (is_tracked(pending, flow) && !is_outdated({pending.hashes.bucket_hash, pending.layout})) {
     const SeenVersion* seen = memory_.find(flow, pending.scope);
     // The write has replaced everything else that its reply covers.
-    SeenVersion known{reply.context, {}};
+    SeenVersion known{.context = reply.context, .is_written = true};
     if (reply.dot.counter != 0) known.live.push_back(reply.dot);
     const bool has_seen_more = seen != nullptr && seen->context != write.context;
     sometimes(Sometimes::flow_wrote_concurrently, has_seen_more);
@@ -149,6 +149,16 @@ void SessionGuarantees::note_write(const PendingOperation& pending, const WriteR
     if (has_seen_more) known.join(*seen);
     memory_.set(flow, pending.scope, std::move(known), pending.hashes.bucket_hash);
   }
+}
+
+void SessionGuarantees::note_failed(const PendingOperation& pending) {
+  const auto* write = std::get_if<WriteOperation>(&pending.what);
+  const SeenVersion* seen =
+      write != nullptr ? memory_.find(write->options.flow, pending.scope) : nullptr;
+  if (seen == nullptr || seen->is_written) return;
+  SeenVersion known = *seen;
+  known.is_written = true;
+  memory_.set(write->options.flow, pending.scope, std::move(known), pending.hashes.bucket_hash);
 }
 
 void SessionGuarantees::discard(const GetOperation& get) {

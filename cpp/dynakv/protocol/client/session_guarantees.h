@@ -36,6 +36,8 @@ class SessionGuarantees {
   /// session knows to be deleted. Errors: corruption.
   Result<ReadVerdict> check_read(PendingOperation& pending, GetReply& reply);
   void note_write(const PendingOperation& pending, const WriteReply& reply);
+  /// Any operation has ended without a WriteReply.
+  void note_failed(const PendingOperation& pending);
 
   /// Forgets the buckets that were cleared since the last call. Call when the layout has changed.
   void follow_clears();

@@ -19,8 +19,8 @@ std::size_t dot_count(const Context& context) {
 
 /// 1 exactly when an entry can hold the version itself: one dot, and no other live value.
 std::size_t weight_of_version(const SeenVersion& seen) {
-  const auto& [context, live] = seen;
-  const std::size_t dots = dot_count(context);
+  const ShortList<Dot>& live = seen.live;
+  const std::size_t dots = dot_count(seen.context);
   const auto is_newest = [&](const Dot& dot) {
     return seen.context.highest_counter_of(dot.actor) == dot.counter;
   };
@@ -51,6 +51,7 @@ const SeenVersion* SessionMemory::find(FlowId flow, std::uint64_t scope) {
   if (entry.form == Form::several_dots) return &several_[entry.dot.counter];
   found_.context = Context{};
   found_.live.clear();
+  found_.is_written = entry.is_written;
   if (entry.form == Form::vector_dot) {
     found_.context.advance(entry.dot);
   } else {
@@ -105,6 +106,7 @@ void SessionMemory::hold(Place place, SeenVersion&& seen) {
   count_ -= weight_of(place);
   const bool has_several = weight_of_version(seen) > 1;
   entry.is_live = !seen.live.empty();
+  entry.is_written = seen.is_written;
   const bool had_several = entry.form == Form::several_dots;
   if (had_several && !has_several) drop_several(entry);
   const auto& in_vector = context.vector().entries();

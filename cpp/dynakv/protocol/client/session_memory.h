@@ -77,6 +77,8 @@ class SessionMemory {
     Form form = Form::vector_dot;
     /// Of one dot: it is the live value. Otherwise there is none.
     bool is_live = false;
+    /// Of one dot: see SeenVersion.
+    bool is_written = false;
     bool was_used = false;
   };
 

@@ -197,7 +197,8 @@ Body StrongRequests::page_of(const PendingOperation& pending, const WriteReply& 
                       .next = std::move(result->next),
                       .answered = reply.acked,
                       .explain = reply.explain,
-                      .asked_under = pending.layout};
+                      .asked_under = pending.layout,
+                      .time_ms = reply.time_ms};
   for (auto& [key, object] : result->items)
     page.items.push_back({std::move(key), std::move(object)});
   return page;

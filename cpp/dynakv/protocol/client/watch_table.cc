@@ -17,7 +17,7 @@ WatchTable::Owner* WatchTable::Watch::find(const NodeId& node) {
 void WatchTable::wait(Now now, WatchWait wait, Outbox& out) {
   Watch& watch = watches_[wait.watch];
   watch.terms = std::move(wait);
-  if (watch.owners.empty()) locate(watch);
+  if (watch.owners.empty() && layouts_.view().has_layout()) locate(watch);
   for (Owner& owner : watch.owners) {
     if (owner.state == State::refused) owner.state = State::unregistered;
   }

@@ -41,7 +41,7 @@ class WatchTable {
   /// Whether a message with this ID is for handle_message().
   static bool is_for_watch(RequestId id) { return (to_number(id) & kWatchIdBit) != 0; }
 
-  /// The first wait begins the watch. REQUIRES: there is a layout.
+  /// The first wait begins the watch. It registers once there is a layout.
   void wait(Now now, WatchWait wait, Outbox& out);
   /// Ends the watch, and its wait if it has one.
   void end(WatchId id, Outbox& out);

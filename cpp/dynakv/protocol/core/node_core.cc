@@ -80,7 +80,7 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
   if (const auto news = layouts.take_adopted()) follow_layout(now, *news, out);
   election.follow(now, out);
   gossip.note_agreed(election.agreed());
-  for (const Origin& client : election.take_waiting()) layouts.tell(client, {}, out);
+  for (const Origin& client : election.take_waiting()) layouts.tell(now, client, {}, out);
   if (const auto life = rejoin.take_life_elsewhere()) rollbacks.note_lost_incarnation(*life);
   voter.follow();
   if (rollbacks.take_amnesia()) recovery.begin(now, out);

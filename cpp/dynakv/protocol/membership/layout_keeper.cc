@@ -174,13 +174,14 @@ void LayoutKeeper::handle_message(Now now, const NodeId& from, Message&& message
   dispatch(*this, now, {from, message}, out);
 }
 
-void LayoutKeeper::handle_message(Now, const Origin& from, const LayoutRequest& request,
+void LayoutKeeper::handle_message(Now now, const Origin& from, const LayoutRequest& request,
                                   Outbox& out) {
-  tell(from, request, out);
+  tell(now, from, request, out);
 }
 
-void LayoutKeeper::tell(const Origin& who, const LayoutRequest& request, Outbox& out) const {
-  LayoutReply reply;
+void LayoutKeeper::tell(Now now, const Origin& who, const LayoutRequest& request,
+                        Outbox& out) const {
+  LayoutReply reply{.time_ms = now.wall.milliseconds};
   if (view_.has_layout()) {
     reply.is_agreed = request.agreed == view_.digest();
     reply.reap_epoch = view_.reap_epoch();

@@ -51,7 +51,7 @@ class LayoutKeeper final : public Machine {
   /// The view has another layout than when this was last asked; a start does not count.
   std::optional<LayoutNews> take_adopted();
 
-  void tell(const Origin& who, const LayoutRequest& request, Outbox& out) const;
+  void tell(Now now, const Origin& who, const LayoutRequest& request, Outbox& out) const;
 
   MachineInputs inputs() const override { return {.requests = {kKindOf<LayoutRequest>}}; }
   /// Takes up the layout of earlier starts.

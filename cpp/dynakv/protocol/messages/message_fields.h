@@ -19,6 +19,7 @@
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/wire_version.h"
 
 namespace dynakv {
 
@@ -53,6 +54,11 @@ bool has_version(const Archive& ar, std::uint8_t version) {
   } else {
     return true;
   }
+}
+
+template <class Archive>
+void serialize_time(Archive& ar, std::int64_t& time_ms) {
+  if (has_version(ar, kClusterTimeSince)) ar(time_ms);
 }
 
 using WireCounter = std::pair<Bytes, std::uint64_t>;
@@ -138,6 +144,7 @@ void serialize(Archive& ar, GetReply& v) {
   ar(bounded(v.object, kMessageBytesMax), v.answered, v.fallbacks, v.all_answered, v.is_strict,
      v.forgotten, v.explain);
   if (has_version(ar, 9)) ar(v.is_result);
+  serialize_time(ar, v.time_ms);
 }
 template <class Archive>
 void serialize(Archive& ar, SingleGet& v) {
@@ -223,12 +230,14 @@ void serialize(Archive& ar, WriteReply& v) {
   if (has_version(ar, 6) && v.has_siblings) ar(v.sibling_count, v.sibling_count_max);
   if (has_version(ar, 7)) ar(v.results);
   if (has_version(ar, 9)) ar(bounded(v.result, kMessageBytesMax));
+  serialize_time(ar, v.time_ms);
 }
 template <class Archive>
 void serialize(Archive& ar, ErrorReply& v) {
   ar(v.error, v.in_doubt, v.required, v.received, v.acked, v.node_errors,
      bounded(v.object, kMessageBytesMax), v.alive, v.explain);
   if (has_version(ar, kStrongBucketsSince)) ar(v.is_decided);
+  serialize_time(ar, v.time_ms);
 }
 template <class Archive>
 void serialize(Archive& ar, LayoutStamp& v) {
@@ -394,6 +403,7 @@ template <class Archive>
 void serialize(Archive& ar, ItemRangeReply& v) {
   ar(bounded(v.keyspace, kKeyspaceBytesMax), bounded(v.collection, kKeyBytesMax), v.items,
      bounded(v.next, kSortKeyBoundBytesMax), v.answered, v.all_answered, v.explain);
+  serialize_time(ar, v.time_ms);
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaItemRange& v) {
@@ -508,6 +518,7 @@ void serialize(Archive& ar, LayoutRequest& v) {
 template <class Archive>
 void serialize(Archive& ar, LayoutReply& v) {
   ar(bounded(v.layout, kMessageBytesMax), v.is_agreed, v.reap_epoch);
+  serialize_time(ar, v.time_ms);
 }
 template <class Archive>
 void serialize(Archive& ar, Ballot& v) {

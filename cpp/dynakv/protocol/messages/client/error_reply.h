@@ -26,6 +26,8 @@ struct ErrorReply {
   ExplainRecord explain;
   /// In a strong bucket: this is the outcome of the write, and no other attempt will be applied.
   bool is_decided = false;
+  /// With an `object`: see GetReply::time_ms.
+  std::int64_t time_ms = 0;
 };
 
 }  // namespace dynakv

@@ -1,6 +1,7 @@
 // The replies to a client's gets.
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
 #include "dynakv/domain/object/context.h"
@@ -27,6 +28,9 @@ struct GetReply {
   ExplainRecord explain;
   /// Not on the wire: the client sets it.
   ReadOrigin origin;
+  /// The cluster's time in Unix milliseconds, by which expired values were removed from `object`.
+  /// It may be zero if no value has an expiry.
+  std::int64_t time_ms = 0;
 };
 
 struct SingleGetReply {

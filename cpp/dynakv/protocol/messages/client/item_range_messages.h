@@ -41,6 +41,8 @@ struct ItemRangeReply {
   ExplainRecord explain;
   /// Not on the wire: the layout under which the client asked (ReadOrigin).
   LayoutVersion asked_under{};
+  /// See GetReply::time_ms.
+  std::int64_t time_ms = 0;
 };
 
 /// Coordinator to owner. The envelope's key is the collection: an item_key() without a sort key.

@@ -32,6 +32,8 @@ struct WriteReply {
   std::vector<std::uint64_t> results;
   /// Of the kind `execute`: the operation's reply. If it had no effects, nobody is in `acked`.
   Bytes result;
+  /// In a strong bucket: see GetReply::time_ms.
+  std::int64_t time_ms = 0;
 };
 
 }  // namespace dynakv

@@ -79,6 +79,8 @@ struct LayoutReply {
   bool is_agreed = false;
   /// How far tombstones were reaped (ReapFence), for who is about to become a member.
   std::uint64_t reap_epoch = 0;
+  /// The cluster's time in Unix milliseconds, for a client that has read nothing yet.
+  std::int64_t time_ms = 0;
 };
 
 }  // namespace dynakv

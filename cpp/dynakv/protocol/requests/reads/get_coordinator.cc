@@ -215,7 +215,8 @@ GetReply GetCoordinator::make_reply(Now now, const PendingRead& read) const {
           .fallbacks = phase.fallbacks_answered(),
           .all_answered = phase.all_owners_answered() && !read.route.is_partial,
           .is_strict = phase.is_strict(),
-          .forgotten = std::move(forgotten)};
+          .forgotten = std::move(forgotten),
+          .time_ms = now.wall.milliseconds};
 }
 
 void GetCoordinator::reply(Now now, Get& get, GetReply&& result, Outbox& out) {

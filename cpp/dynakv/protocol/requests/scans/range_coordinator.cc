@@ -216,6 +216,7 @@ Result<ItemRangeReply> RangeCoordinator::make_reply(Now now, const Read& read) c
   const ItemRange& range = read.request.range;
   const ObjectKind kind = read.route.bucket.kind;
   ItemRangeReply reply{Bytes(read.request.head.bucket), Bytes(read.request.head.key)};
+  reply.time_ms = now.wall.milliseconds;
   std::vector<const ReplicaItemPage*> counted;
   for (const Owner& owner : read.owners) {
     if (!owner.counts()) continue;

@@ -148,6 +148,7 @@ void WriteCoordinator::store(Now now, Flights::iterator at, Outbox& out) {
   if (!encoded) {
     ErrorReply error = refused(encoded.error());
     if (error.error.code == ErrorCode::condition_failed) error.object = write.local.take_base();
+    error.time_ms = now.wall.milliseconds;
     reply(now, flight, std::move(error), out);
     return in_flight_.erase(at);
   }

@@ -175,8 +175,15 @@ void OperationQueue::reply(Now now, const Voters& voters, const NodeId& self, Ou
   }
   for (auto at = executed_.begin(); at != executed_.end(); at = remove(executed_, at)) {
     if (at->is_chore()) continue;
-    if (auto* got = get_if<GetReply>(&at->reply)) got->answered = granted;
-    if (auto* wrote = get_if<WriteReply>(&at->reply)) wrote->acked = granted;
+    if (auto* got = get_if<GetReply>(&at->reply)) {
+      got->answered = granted;
+      got->time_ms = now.wall.milliseconds;
+    } else if (auto* wrote = get_if<WriteReply>(&at->reply)) {
+      wrote->acked = granted;
+      wrote->time_ms = now.wall.milliseconds;
+    } else if (auto* error = get_if<ErrorReply>(&at->reply)) {
+      error->time_ms = now.wall.milliseconds;
+    }
     if (at->explainer.is_on() && !holds_alternative<ClockReading>(at->reply)) {
       const bool is_get = holds_alternative<GetReply>(at->reply);
       for (const NodeId& node : granted) {
