@@ -1,6 +1,7 @@
 """A pytest plugin for testing applications that use DynaKV. pytest loads it automatically.
 
-- ``dynakv_cluster`` is a new `dynakv.LocalCluster` of three in-memory nodes.
+- ``dynakv_cluster`` is a new `dynakv.LocalCluster` of three in-memory nodes, whose data survives
+  ``kill`` and ``restart``.
 - ``dynakv_client`` is a client of that cluster, and ``dynakv_async_client`` one for an async test.
 - ``dynakv_bucket`` is an empty bucket in a cluster shared by the whole test session, which makes it
   very cheap. With pytest-xdist, each worker has its own cluster.
@@ -108,10 +109,10 @@ def _seed_option(text: str) -> int | str:
 @pytest.fixture
 def dynakv_cluster(request: pytest.FixtureRequest) -> Iterator[dynakv.LocalCluster]:
     """Yield a new cluster for this test, configured by the ``dynakv`` marker."""
-    import dynakv
+    from dynakv._local.cluster import FixtureCluster
 
     given, _ = _arguments(request.node)
-    with dynakv.LocalCluster(**{"nodes": 3, "storage": "memory", **given}) as cluster:
+    with FixtureCluster(**given) as cluster:
         yield cluster
 
 

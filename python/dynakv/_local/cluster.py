@@ -102,6 +102,8 @@ class LocalCluster(ClusterWaits):
     b'milk'
     """
 
+    _prefers_memory = False
+
     def __init__(
         self,
         nodes: int = 3,
@@ -134,10 +136,10 @@ class LocalCluster(ClusterWaits):
         has_directory = data_dir is not None or (config is not None and config.data_dir)
         if has_directory and template.storage != "memory":
             require_disks("leave out the directory")
-        # Without RocksDB, memory that outlives a node takes the place of its temporary directory.
-        self._keeps_stores = (
-            not _core.has_rocksdb and template.storage != "memory" and "storage" not in fields
-        )
+        # Memory that outlives a node can take the place of its temporary directory.
+        needs_memory = not _core.has_rocksdb and template.storage != "memory"
+        prefers_memory = self._prefers_memory and mode == "thread" and not has_directory
+        self._keeps_stores = (needs_memory or prefers_memory) and "storage" not in fields
         if self._keeps_stores:
             self._template = template = template.changed(storage="memory")
         self._temporary: TemporaryDirectory | None = None
@@ -434,6 +436,12 @@ class LocalCluster(ClusterWaits):
     def __repr__(self) -> str:
         up = sum(self.running)
         return f"<LocalCluster {up} of {len(self._nodes)} nodes up, mode={self._mode!r}>"
+
+
+class FixtureCluster(LocalCluster):
+    """The cluster of the pytest fixture. Its default storage is memory that outlasts a restart."""
+
+    _prefers_memory = True
 
 
 def _refuse_in_simulation() -> None:

@@ -41,6 +41,76 @@ def test_cluster_and_client(inner: pytest.Pytester) -> None:
     result.assert_outcomes(passed=2)
 
 
+RESTARTS = """
+    import dynakv
+    import pytest
+
+    def restart_all(cluster):
+        for index in range(len(cluster)):
+            cluster.kill(index)
+        for index in range(len(cluster)):
+            cluster.restart(index)
+        cluster.wait_until("ready")
+
+    @pytest.mark.dynakv({arguments})
+    def test_blocking(dynakv_cluster, dynakv_client):
+        assert dynakv_cluster.nodes[0].config.storage == {storage!r}
+        dynakv_client.put("k", b"v")
+        restart_all(dynakv_cluster)
+        assert dynakv_client.get("k", timeout=30).value == b"v"
+
+    @pytest.mark.dynakv({arguments})
+    async def test_async(dynakv_cluster, dynakv_async_client):
+        await dynakv_async_client.put("k", b"v")
+        restart_all(dynakv_cluster)
+        assert (await dynakv_async_client.get("k", timeout=30)).value == b"v"
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("arguments", "has_rocksdb"),
+    [
+        ("", True),
+        ("nodes=1", False),
+        ("nodes=1, config=dynakv.NodeConfig(storage='memory', n=1, r=1, w=1)", True),
+    ],
+)
+def test_nodes_in_memory_keep_their_data_through_a_restart(
+    inner: pytest.Pytester, monkeypatch: pytest.MonkeyPatch, arguments: str, *, has_rocksdb: bool
+) -> None:
+    monkeypatch.setattr("dynakv._core.has_rocksdb", has_rocksdb)
+    run(inner, RESTARTS.format(arguments=arguments, storage="memory")).assert_outcomes(passed=2)
+
+
+@pytest.mark.slow
+@pytest.mark.durable
+@pytest.mark.parametrize("arguments", ["mode='process'", "data_dir='data'", "storage='rocksdb'"])
+def test_nodes_use_the_disk_where_the_marker_needs_it(
+    inner: pytest.Pytester, arguments: str
+) -> None:
+    source = RESTARTS.format(arguments=f"nodes=1, {arguments}", storage="rocksdb")
+    run(inner, source).assert_outcomes(passed=2)
+
+
+@pytest.mark.slow
+def test_a_wiped_node_recovers_its_data(inner: pytest.Pytester) -> None:
+    result = run(
+        inner,
+        """
+        def test_it(dynakv_cluster, dynakv_client):
+            dynakv_client.put("k", b"v", w="all")
+            dynakv_cluster.wipe(0)
+            dynakv_cluster.restart(0)
+            dynakv_cluster.wait_until("converged", keys=["k"], timeout=60)
+            dynakv_cluster.kill(1)
+            dynakv_cluster.kill(2)
+            assert dynakv_cluster.client(via=0).get("k", r=1, timeout=30).value == b"v"
+        """,
+    )
+    result.assert_outcomes(passed=1)
+
+
 def test_a_bucket_in_a_shared_cluster_is_empty(inner: pytest.Pytester) -> None:
     result = run(
         inner,
