@@ -1,11 +1,12 @@
-"""The native module works in the main interpreter only; this is imported before it.
+"""Prepares the interpreter for the native module, and is imported before it.
 
-In any other one, such as those of mod_wsgi, its import would wait for ever: pybind11 asks for the
-lock of the main interpreter there.
+That module works only in the main interpreter. In any other one, such as those of mod_wsgi, its
+import would hang, because pybind11 asks for the lock of the main interpreter there.
 """
 
 from __future__ import annotations
 
+from contextlib import suppress
 from importlib import import_module
 from typing import Any
 
@@ -26,3 +27,8 @@ if not is_main():
         "dynakv can be imported only in the main interpreter, not in a subinterpreter; with "
         "mod_wsgi, set WSGIApplicationGroup %{GLOBAL}"
     )
+
+# The loader of macOS satisfies @rpath/libssl.3.dylib with any loaded library of that name. If the
+# wheel's were first, conda's Python would use it, and find no CA certificates.
+with suppress(ImportError):
+    import _ssl  # noqa: F401

@@ -21,6 +21,22 @@ def without_rocksdb(monkeypatch):
     monkeypatch.setattr(dynakv._core, "has_rocksdb", False)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("has_ssl", [True, False])
+def test_the_openssl_of_python_is_loaded_before_the_native_module(has_ssl):
+    script = f"""
+import sys
+if not {has_ssl}:
+    sys.modules["_ssl"] = None
+order = []
+sys.addaudithook(lambda event, details: event == "import" and order.append(details[0]))
+is_loaded = "_ssl" in sys.modules
+import dynakv
+assert is_loaded or order.index("_ssl") < order.index("dynakv._core")
+"""
+    subprocess.run([sys.executable, "-c", script], check=True, timeout=120)
+
+
 def test_without_rocksdb_a_cluster_keeps_its_data_through_kills(without_rocksdb):
     with dynakv.LocalCluster(3, buckets={"orders": {"conflict": "strong"}}) as cluster:
         assert [node.config.storage for node in cluster.nodes] == ["memory"] * 3
