@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Any, TypeVar
 
-from dynakv._data.scopes import Scope, session_scope
+from dynakv._data.scopes import Scope, noting_senders, session_scope
 
 __all__ = ["ASGIMiddleware", "WSGIMiddleware"]
 
@@ -24,6 +24,8 @@ class ASGIMiddleware:
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
         with session_scope():
+            if scope["type"] == "http":  # on a WebSocket, the application's own tasks send too
+                send = noting_senders(send)
             await self.app(scope, receive, send)
 
 

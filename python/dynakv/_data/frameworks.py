@@ -1,8 +1,12 @@
 """Finds the code for which a framework runs a task or a thread job.
 
-asyncio, AnyIO, asgiref, Starlette and Django have no interface for that, so this module, and no
-other, reads their private attributes and local variables. If one is missing, the answer is None,
-and the task or job gets a new session, which can add siblings but destroys no value.
+A context variable cannot tell which task a thread job belongs to, and every design without this
+lookup lost edits of concurrent tasks or made siblings in common programs. asyncio, AnyIO, asgiref,
+Starlette and Django have no interface for it, so this module, and no other, reads their private
+attributes and local variables. If one is missing, the answer is None, and the task or job gets a
+new session, which can add siblings but destroys no value.
+
+A task is recognised by any of the coroutines that it is in, because tracers wrap it in their own.
 
 A thread job is represented by its future if it is AnyIO's, and by the task that awaits it if it is
 asgiref's. The job's function stands in if that task is gone, or before asgiref 3.14, which does not
@@ -12,28 +16,27 @@ name it.
 from __future__ import annotations
 
 import asyncio
-import gc
+import functools
 import inspect
 import sys
 import threading
 import time
 import weakref
-from collections.abc import Iterator
 from types import FrameType
 from typing import Any, NamedTuple
 
 from dynakv._data.greenlets import current_greenlet_key
+from dynakv._data.stacks import frames_of_task, frames_of_threads, name_of, stack
 
 _ANYIO, _ASGIREF = "anyio._backends._asyncio", "asgiref.sync"
 _ANYIO_JOBS = ("WorkerThread.run", "WorkerThread._run_job")
-# The coroutines that frameworks run as tasks for a part of a request. The module alone would not
-# do, because an application's own task can run `sync_to_async(f)()` or `run_in_threadpool(f)`.
-_IN_TASK_GROUP = {
-    ("starlette.middleware.base", "coro"),
-    ("starlette.responses", "wrap"),
-    ("fastapi.routing", "_producer"),
-}
+# Packages whose middleware and responses run the parts of a request in AnyIO task groups.
+_GROUP_OPENERS = {"starlette", "sse_starlette"}
+# The other coroutines that frameworks run as tasks for a part of a request. The module alone would
+# not do, because an application's own task can run `sync_to_async(f)()` or `run_in_threadpool(f)`.
+_FASTAPI_EVENTS = ("fastapi.routing", "_producer")
 _DJANGO_REQUEST = ("django.core.handlers.asgi", "process_request")
+_DJANGO_SIGNALS = "django.dispatch.dispatcher"
 # Packages that make a task of each cell, known by where the tasks' coroutines come from.
 _PROMPTS = {"ipykernel", "IPython"}
 _POLL_SECONDS, _POLLS_MAX = 0.0005, 4000
@@ -73,19 +76,34 @@ def origin_of(part: object) -> object:
         return None
     if not _is_task(part):
         return _task_of_job(part)
-    frame = _frame_of(part)
-    name = _name_of(frame)
-    if frame is None:
-        return None
-    if name in _IN_TASK_GROUP:
-        return _host_of(part)
-    if name == _DJANGO_REQUEST or _runs_receivers(frame):
-        return _waiting_task(part)
-    if name == (_ASGIREF, "main_wrap"):
-        return _caller_of_async_to_sync(_coroutine_of(part))
-    if name == (_ASGIREF, "new_loop_wrap"):
-        return _caller_of_async_to_sync(frame.f_locals.get("awaitable"))
+    group = _group_of(part)
+    host = getattr(group, "_host_task", None)
+    if any(_has_opened(call, group) for call in _calls_with_send(host)):
+        return host
+    for frame in frames_of_task(part):
+        name = name_of(frame)
+        if name == _FASTAPI_EVENTS:
+            return host
+        if name == _DJANGO_REQUEST or _runs_receivers(frame):
+            return _waiting_task(part)
+        if name == (_ASGIREF, "main_wrap"):
+            return _caller_of_async_to_sync(frame)
+        if name[0] == _DJANGO_SIGNALS and name[1].startswith("asend"):
+            break  # this task sends the signal, and may await the receivers itself
     return _thread_of(part.get_loop()) if runs_for_thread(part) else None
+
+
+def source_of_send(part: object) -> object:
+    """Return the task that has passed the ASGI `send` of an HTTP request to this one, if any."""
+    if not (sends := [call.f_locals.get("send") for call in _calls_with_send(part)]):
+        return None
+    starter = getattr(_group_of(part), "_host_task", None) or _waiting_task(part)
+    for call in _calls_with_send(starter):
+        scope, send = map(call.f_locals.get, ("scope", "send"))
+        is_http = isinstance(scope, dict) and scope.get("type") == "http"
+        if is_http and callable(send) and any(send is each for each in sends):
+            return starter
+    return None
 
 
 def runs_for_thread(task: Any) -> bool:
@@ -93,8 +111,10 @@ def runs_for_thread(task: Any) -> bool:
     if any("run_until_complete" in getattr(each, "__qualname__", "") for each in _callbacks(task)):
         return True
     # Top-level code with an await in it is a coroutine itself.
-    module, function = _name_of(_frame_of(task))
-    return function == "<module>" or module.partition(".")[0] in _PROMPTS
+    return any(
+        function == "<module>" or module.partition(".")[0] in _PROMPTS
+        for module, function in map(name_of, frames_of_task(task))
+    )
 
 
 def _asgiref_names_tasks() -> bool:
@@ -105,42 +125,37 @@ def _is_task(candidate: object) -> bool:
     return asyncio.isfuture(candidate) and hasattr(candidate, "get_coro")
 
 
-def _name_of(frame: FrameType | None) -> tuple[str, str]:
-    return (
-        ("", "") if frame is None else (str(frame.f_globals.get("__name__")), frame.f_code.co_name)
+def _calls_with_send(task: object) -> list[FrameType]:
+    """Return the frames of a task that have a variable with the name of ASGI's `send`."""
+    frames = frames_of_task(task) if _is_task(task) else []
+    return [it for it in frames if "send" in it.f_code.co_varnames + it.f_code.co_freevars]
+
+
+def _has_opened(call: FrameType, group: object) -> bool:
+    """Whether this is a frame of a framework, and has opened that task group."""
+    return name_of(call)[0].partition(".")[0] in _GROUP_OPENERS and any(
+        type(each).__module__ == _ANYIO and getattr(each, "cancel_scope", None) is group
+        for each in list(call.f_locals.values())
     )
-
-
-def _coroutine_of(task: Any) -> object:
-    """Return a task's coroutine, without the wrapper that AnyIO gives it."""
-    coroutine = task.get_coro()
-    frame = getattr(coroutine, "cr_frame", None)
-    if frame is not None and _name_of(frame) == ("anyio._core._tasks", "_run_coro"):
-        return getattr(frame.f_locals.get("self"), "_coro", None)
-    return coroutine
-
-
-def _frame_of(task: Any) -> FrameType | None:
-    return getattr(_coroutine_of(task), "cr_frame", None)
 
 
 def _runs_receivers(frame: FrameType) -> bool:
     """Whether it runs the receivers of a Django signal that are not async, one after the other."""
-    if _name_of(frame) != (_ASGIREF, "__call__"):
+    if name_of(frame) != (_ASGIREF, "__call__"):
         return False
     function = getattr(frame.f_locals.get("self"), "func", None)
     return getattr(function, "__qualname__", "").endswith("sync_send") and (
-        function.__module__ == "django.dispatch.dispatcher"
+        function.__module__ == _DJANGO_SIGNALS
     )
 
 
-def _host_of(task: object) -> object:
-    """Return the task that has opened the AnyIO task group of this one."""
+def _group_of(task: object) -> object:
+    """Return the cancel scope of the AnyIO task group that runs a task, if any."""
     state = getattr(sys.modules.get(_ANYIO), "_task_states", {}).get(task)
     scope = getattr(state, "cancel_scope", None)
     while getattr(scope, "_host_task", None) is task:
         scope = getattr(scope, "_parent_scope", None)
-    return getattr(scope, "_host_task", None)
+    return scope
 
 
 def _callbacks(future: object) -> list[Any]:
@@ -148,15 +163,27 @@ def _callbacks(future: object) -> list[Any]:
 
 
 def _waiting_task(future: object) -> object:
-    """Return the task that awaits a future, also through `asyncio.wait` or `asyncio.gather`."""
+    """Return the task that awaits a future, also through a function or task group of asyncio."""
     for callback in _callbacks(future):
-        if "wakeup" in getattr(callback, "__name__", "") and _is_task(callback.__self__):
-            return callback.__self__
-        if getattr(callback, "__module__", None) == "asyncio.tasks":
-            outer = inspect.getclosurevars(callback).nonlocals
-            if task := _waiting_task(outer.get("waiter", outer.get("outer"))):
-                return task
+        owner = getattr(callback, "__self__", None)
+        if "wakeup" in getattr(callback, "__name__", "") and _is_task(owner):
+            return owner
+        if isinstance(owner, asyncio.TaskGroup):
+            return getattr(owner, "_parent_task", None)
+        if task := _waiting_task(_future_completed_by(callback)):
+            return task
     return None
+
+
+def _future_completed_by(callback: Any) -> object:
+    """Return the future that a callback of `wait`, `wait_for`, `gather` or `shield` completes."""
+    is_partial = isinstance(callback, functools.partial)
+    if getattr(callback.func if is_partial else callback, "__module__", None) != "asyncio.tasks":
+        return None
+    if is_partial:
+        return next(iter(callback.args), None)
+    captured = inspect.getclosurevars(callback).nonlocals
+    return captured.get("waiter", captured.get("outer"))
 
 
 def _task_of_job(future: asyncio.Future[Any]) -> object:
@@ -171,12 +198,6 @@ def _task_of_job(future: asyncio.Future[Any]) -> object:
     return None
 
 
-def _stack(frame: FrameType | None) -> Iterator[FrameType]:
-    while frame is not None:
-        yield frame
-        frame = frame.f_back
-
-
 def _task_in_closure(frame: FrameType) -> object:
     """Return the task that a frame's function has captured, by any name and perhaps weakly."""
     captured = map(frame.f_locals.get, frame.f_code.co_freevars)
@@ -187,7 +208,7 @@ def _task_in_closure(frame: FrameType) -> object:
 def _job_at(innermost: FrameType | None) -> object:
     """Return the job that a frame belongs to. A loop's stack has other frames of these modules."""
     asgiref, anyio = (getattr(sys.modules.get(it), "__dict__", {}) for it in (_ASGIREF, _ANYIO))
-    for frame in _stack(innermost):
+    for frame in stack(innermost):
         if frame.f_globals is asgiref:
             knows_task = frame.f_code.co_name == "run_child" and _asgiref_names_tasks()
             if knows_task and (task := _task_in_closure(frame)):
@@ -200,26 +221,12 @@ def _job_at(innermost: FrameType | None) -> object:
     return None
 
 
-def _stacks() -> dict[int, FrameType]:
-    # Before Python 3.11.9, a garbage collection inside this call can deadlock.
-    pauses_collector = sys.version_info < (3, 11, 9) and gc.isenabled()
-    if pauses_collector:
-        gc.disable()
-    try:
-        return sys._current_frames()
-    finally:
-        if pauses_collector:
-            gc.enable()
-
-
-def _caller_of_async_to_sync(coroutine: object) -> object:
-    """Return the job or thread that waits for this coroutine of asgiref."""
-    if coroutine is None:
-        return None
-    for ident, innermost in _stacks().items():
-        for frame in _stack(innermost):
-            is_call = frame.f_code.co_name == "__call__" and _name_of(frame)[0] == _ASGIREF
-            if is_call and frame.f_locals.get("awaitable") is coroutine:
+def _caller_of_async_to_sync(awaited: FrameType) -> object:
+    """Return the job or thread that waits for the coroutine of asgiref that has this frame."""
+    for ident, innermost in frames_of_threads().items():
+        for frame in stack(innermost):
+            is_call = frame.f_code.co_name == "__call__" and name_of(frame)[0] == _ASGIREF
+            if is_call and getattr(frame.f_locals.get("awaitable"), "cr_frame", None) is awaited:
                 return _job_at(frame) or Thread(ident)
     return None
 
@@ -229,4 +236,4 @@ def _thread_of(loop: asyncio.AbstractEventLoop) -> object:
     if loop is asyncio._get_running_loop():
         return _job_at(inspect.currentframe()) or Thread(threading.get_ident())
     ident = getattr(loop, "_thread_id", None)
-    return ident and (_job_at(_stacks().get(ident)) or Thread(ident))
+    return ident and (_job_at(frames_of_threads().get(ident)) or Thread(ident))

@@ -11,14 +11,13 @@ import functools
 import inspect
 import threading
 import weakref
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from contextvars import ContextVar, Token
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Never, TypeVar, cast
 
-from dynakv._common.exceptions import ArgumentTypeError, ConfigError, UsageWarning
-from dynakv._common.log import warn
+from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._data import frameworks
 from dynakv._data.callers import current_caller, current_task
 from dynakv._data.greenlets import Caller, current_greenlet_key
@@ -33,6 +32,27 @@ class Scope:
         self.root = Caller()
         # By task or job.
         self.callers: weakref.WeakKeyDictionary[object, Caller] = weakref.WeakKeyDictionary()
+        # The tasks that have called the `send` of the scope's HTTP request.
+        self.senders: weakref.WeakSet[object] = weakref.WeakSet()
+        # By origin, the last task that has continued its session to send a response.
+        self._responders: weakref.WeakKeyDictionary[object, weakref.ref[Any]] = (
+            weakref.WeakKeyDictionary()
+        )
+
+    def origin_of_responder(self, part: object) -> object:
+        """Return the task or root for which a task sends a response, if it does.
+
+        Only one such task at a time qualifies. Concurrent ones would replace each other's edits.
+        """
+        origin = frameworks.source_of_send(part) or (self.root if part in self.senders else None)
+        if origin is None:
+            return None
+        own = weakref.ref(part)
+        last = self._responders.setdefault(origin, own)()
+        if last is not None and last is not part and not last.done():
+            return None
+        self._responders[origin] = own
+        return origin
 
     def enter(self) -> Token[_Mark | None]:
         """Make the present caller the scope's root, until `leave`."""
@@ -56,17 +76,23 @@ class _Mark(NamedTuple):
     thread: int | None
 
     def caller_of(self, part: object) -> Caller:
-        """Return the caller of a task, a job or a thread; a new one for None."""
+        """Return the caller of a task, a job, a thread or the root; a new one for None."""
         if part is None:
             return Caller()
+        if part is self.scope.root:
+            return self.scope.root
         if isinstance(part, frameworks.Thread):
             is_root = part.ident == self.thread
             return self.scope.root if is_root else _guest((self.scope, part.ident, None)).caller
         callers = self.scope.callers
         if (caller := callers.get(part)) is None:
             if frameworks.is_unnamed(part):
-                _warn_of_asgiref()
-            caller = callers.setdefault(part, self.caller_of(frameworks.origin_of(part)))
+                raise ConfigError(
+                    "this release of asgiref does not name the task that awaits a sync_to_async "
+                    "call, so the call cannot continue its session; install asgiref 3.14 or later"
+                )
+            origin = frameworks.origin_of(part) or self.scope.origin_of_responder(part)
+            caller = callers.setdefault(part, self.caller_of(origin))
         return caller
 
 
@@ -109,14 +135,18 @@ def _present_guest(scope: Scope) -> Caller:
     return guest.caller
 
 
-@functools.cache
-def _warn_of_asgiref() -> None:
-    warn(
-        "this release of asgiref does not name the task that awaits a sync_to_async call, so each "
-        "call has a new session, and its put does not replace what an earlier call has read; "
-        "install asgiref 3.14 or later",
-        UsageWarning,
-    )
+def noting_senders(send: Callable[[Any], Awaitable[None]]) -> Callable[[Any], Awaitable[None]]:
+    """Wrap the ASGI `send` of the present scope's request, to record the tasks that call it."""
+    mark = _mark.get()
+    assert mark is not None
+    senders = mark.scope.senders
+
+    async def note_and_send(message: Any) -> None:
+        if (task := current_task()) is not None:
+            senders.add(task)
+        await send(message)
+
+    return note_and_send
 
 
 def is_in_scope() -> bool:
@@ -141,7 +171,8 @@ class session_scope:  # noqa: N801  (used like a function)
     Use it around a request or a job whose thread also runs others; `dynakv.middleware` does so
     for web applications. It applies to all clients, and the earlier sessions continue afterwards.
     A task or thread that the application starts inside the scope has a separate session. The tasks
-    and worker threads of FastAPI, Starlette and Django share that of the code which started them.
+    and worker threads of FastAPI, Starlette and Django share that of the code which started them,
+    and so does the task that sends the response.
 
     Examples
     --------

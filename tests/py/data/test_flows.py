@@ -6,12 +6,14 @@ import ast
 import asyncio
 import textwrap
 import unittest
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from typing import Any
 from unittest import mock
 
 import dynakv
 import pytest
+
+from tests.py.data.tracers import TRACERS, tracing
 
 CELLS = [
     """
@@ -53,6 +55,12 @@ def test_the_cells_of_a_notebook_are_one_flow() -> None:
     NotebookClient(notebook, timeout=60, kernel_name="python3").execute()
 
 
+@pytest.fixture(params=TRACERS)
+def tracer(request: pytest.FixtureRequest) -> Iterator[None]:
+    with tracing(request.param):
+        yield
+
+
 def run_as(module: str, do: Callable[[], object]) -> None:
     """Run a function in a task whose coroutine is of that module, and which a loop has started."""
     space: dict[str, Any] = {"__name__": module}
@@ -68,6 +76,7 @@ def run_in_loop(coroutine: Coroutine[Any, Any, None]) -> None:
 
 
 @pytest.mark.parametrize("prompt", ["ipykernel.ipkernel", "IPython.core.interactiveshell"])
+@pytest.mark.usefixtures("tracer")
 def test_tasks_of_a_prompt_are_its_thread(kv: dynakv.Client, key: str, prompt: str) -> None:
     run_as(prompt, lambda: kv.put(key, b"1"))
     run_as(prompt, lambda: kv.put(key, b"2"))
@@ -75,12 +84,14 @@ def test_tasks_of_a_prompt_are_its_thread(kv: dynakv.Client, key: str, prompt: s
     assert kv.get(key).values == [b"3"]
 
 
+@pytest.mark.usefixtures("tracer")
 def test_other_tasks_are_not(kv: dynakv.Client, key: str) -> None:
     run_as("ipykernels", lambda: kv.put(key, b"1"))
     run_as(__name__, lambda: kv.put(key, b"2"))
     assert sorted(kv.get(key).values) == [b"1", b"2"]
 
 
+@pytest.mark.usefixtures("tracer")
 def test_lines_that_await_at_a_prompt_are_its_thread(kv: dynakv.Client, key: str) -> None:
     async def put(value: bytes) -> None:
         kv.put(key, value)
@@ -97,6 +108,7 @@ def test_lines_that_await_at_a_prompt_are_its_thread(kv: dynakv.Client, key: str
     assert sorted(kv.get(key).values) == [b"2", b"3"]
 
 
+@pytest.mark.usefixtures("tracer")
 def test_what_a_thread_runs_one_after_another_is_one_flow(kv: dynakv.Client, key: str) -> None:
     async def put(value: bytes) -> None:
         kv.put(key, value)
@@ -108,6 +120,7 @@ def test_what_a_thread_runs_one_after_another_is_one_flow(kv: dynakv.Client, key
     assert kv.get(key).values == [b"4"]
 
 
+@pytest.mark.usefixtures("tracer")
 def test_set_up_and_test_are_one_flow(cluster: dynakv.LocalCluster, key: str) -> None:
     class Case(unittest.IsolatedAsyncioTestCase):
         async def asyncSetUp(self) -> None:

@@ -10,9 +10,9 @@ import pytest
 TESTS = Path(__file__).parents[1]
 RELEASES = {
     "oldest": "fastapi==0.110.0 starlette==0.36.3 anyio==3.6.2 django==5.0 asgiref==3.7.2 "
-    "httpx==0.27.0 pydantic==2.11.0 msgspec==0.19.0",
+    "httpx==0.27.0 pydantic==2.11.0 msgspec==0.19.0 sse-starlette==2.1.0",
     # AnyIO 4 runs jobs differently, and asgiref 3.13 is the last that does not name their task.
-    "between": "fastapi==0.115.3 starlette==0.41.0 anyio==4.4.0 asgiref<3.14",
+    "between": "fastapi==0.115.3 starlette==0.41.0 anyio==4.4.0 asgiref<3.14 sse-starlette==2.1.3",
     # Later releases refer to a job's task weakly.
     "strong reference": "asgiref==3.14.0",
 }

@@ -5,14 +5,12 @@ import contextvars
 import gc
 import inspect
 import io
-import warnings
 import weakref
 from concurrent.futures import ThreadPoolExecutor
 from wsgiref.util import FileWrapper
 
 import dynakv
 import pytest
-from dynakv._data import scopes
 from dynakv.middleware import ASGIMiddleware, WSGIMiddleware
 
 
@@ -78,26 +76,32 @@ def test_concurrent_tasks_replace_only_what_they_have_read(kv, key, name):
     assert stored(kv, key) == [b"a", b"b", *unread, b"parent"]
 
 
-@pytest.mark.parametrize("names_tasks", [True, False])
-def test_tasks_whose_jobs_return_to_the_thread_of_the_scope_are_separate(
-    kv, key, monkeypatch, names_tasks
-):
-    asgiref = pytest.importorskip("asgiref.sync")
-    if not names_tasks:
-        monkeypatch.delattr(asgiref, "get_current_task", raising=False)
+def test_tasks_whose_jobs_return_to_the_thread_of_the_scope_are_separate(kv, key):
+    asgiref, run = pytest.importorskip("asgiref.sync"), runner("asgiref")
 
     async def view():
-        await asyncio.gather(*(asgiref.sync_to_async(kv.put)(key, it) for it in (b"a", b"b")))
+        await asyncio.gather(*(run(kv.put, key, it) for it in (b"a", b"b")))
 
-    scopes._warn_of_asgiref.cache_clear()
-    with dynakv.session_scope(), warnings.catch_warnings(record=True) as told:
-        warnings.simplefilter("always")
+    with dynakv.session_scope():
         kv.put(key, b"draft")
         asgiref.async_to_sync(view)()
         kv.put(key, b"thread")
-    is_old = not hasattr(asgiref, "get_current_task")
-    assert ["asgiref 3.14" in str(each.message) for each in told] == [True] * is_old
     assert stored(kv, key) == [b"a", b"b", b"thread"]
+
+
+def test_a_job_whose_task_asgiref_does_not_name_is_refused(kv, key, monkeypatch):
+    asgiref = pytest.importorskip("asgiref.sync")
+    monkeypatch.delattr(asgiref, "get_current_task", raising=False)
+
+    @dynakv.session_scope()
+    async def view():
+        for _ in range(2):
+            with pytest.raises(dynakv.ConfigError, match=r"install asgiref 3\.14"):
+                await asgiref.sync_to_async(kv.put)(key, b"refused")
+        await asgiref.sync_to_async(dynakv.session_scope()(kv.put))(key, b"own scope")
+
+    asyncio.run(view())
+    assert stored(kv, key) == [b"own scope"]
 
 
 def test_celery_can_still_check_the_arguments_of_a_scoped_task():
@@ -142,14 +146,14 @@ def test_the_callbacks_of_a_loop_are_separate(kv, key):
 
 
 def test_the_greenlets_of_a_job_are_separate(kv, key):
-    asgiref, greenlet = pytest.importorskip("asgiref.sync"), pytest.importorskip("greenlet")
+    run, greenlet = runner("asgiref"), pytest.importorskip("greenlet")
 
     def job():
         for value in b"a", b"b":
             greenlet.greenlet(contextvars.copy_context().run).switch(kv.put, key, value)
 
     with dynakv.session_scope():
-        asyncio.run(asgiref.sync_to_async(job)())
+        asyncio.run(run(job))
     assert stored(kv, key) == [b"a", b"b"]
 
 
