@@ -163,7 +163,8 @@ class NodeConfig:
         Prometheus metrics at /metrics, /health/live, /health/ready and /status. Port 0 selects a
         free port. If empty, the endpoint is disabled.
     http_api : bool
-        Also serve the data API under /v1 at the `http` address. Otherwise that port is read-only.
+        Also serve the data API under /v1 at the `http` address. Otherwise that port is read-only,
+        and shows no stored values.
     resp : str
         The address at which the node serves the Redis protocol, as "host:port". Port 0 selects a
         free port. If empty, the protocol is disabled.

@@ -116,6 +116,26 @@ def test_owners_of_a_key_are_those_of_the_layout(watched: dynakv.LocalCluster) -
         assert (status, "BUCKET/KEY" in text) == (400, True)
 
 
+@pytest.mark.parametrize("http_api", [False, True])
+def test_values_are_shown_only_with_the_data_api(*, http_api: bool) -> None:
+    buckets = {name: {"conflict": name} for name in ("siblings", "lww", "crdt", "strong")}
+    with dynakv.LocalCluster(
+        1, storage="memory", http="127.0.0.1:0", http_api=http_api, buckets=buckets
+    ) as running:
+        kv, address = running.client(), running.http_addresses[0]
+        for name in buckets:
+            kv.bucket(name).put("k", b'"swordfish"')
+        kv.bucket("crdt").set("members").add("swordfish")
+        for place in (*(f"{name}/k" for name in buckets), "crdt/members"):
+            status, text = ask(address, f"/versions/{place}")
+            assert (status, "swordfish" in text) == (200, http_api), place
+        (sibling,) = json.loads(ask(address, "/versions/lww/k")[1])["siblings"]
+        assert sibling["text"] == ('"swordfish"' if http_api else None)
+        assert ("swordfish" in ask(address, "/v1/buckets/lww/keys/k")[1]) == http_api
+        for path in ("/", "/status", "/metrics", "/databases", "/owners/lww/k"):
+            assert "swordfish" not in ask(address, path)[1]
+
+
 def test_a_read_of_a_key_is_explained(watched: dynakv.LocalCluster) -> None:
     node = watched.nodes[1]
     assert isinstance(node, dynakv.Node)
@@ -125,7 +145,7 @@ def test_a_read_of_a_key_is_explained(watched: dynakv.LocalCluster) -> None:
     status, text = ask(node.http_address, "/versions/default/basket")
     found = json.loads(text)
     assert status == 200
-    assert sorted(each["text"] for each in found["siblings"]) == ['"0"', '"1"']
+    assert [each["bytes"] for each in found["siblings"]] == [3, 3]
     events = found["request"]["events"]
     assert events[0]["what"] == "received"
     assert events[-1]["what"] == "replied"
@@ -220,11 +240,12 @@ def test_the_status_lists_a_bounded_number_of_buckets() -> None:
 
 
 @pytest.mark.slow
-def test_the_page_shows_the_cluster_in_a_browser(tmp_path: Path) -> None:
+@pytest.mark.parametrize("http_api", [False, True])
+def test_the_page_shows_the_cluster_in_a_browser(tmp_path: Path, *, http_api: bool) -> None:
     browser = shutil.which("chromium")
     if browser is None:
         pytest.skip("chromium is not installed; .ci/run installs it")
-    with dynakv.LocalCluster(3, http="127.0.0.1:0", resp=True) as running:
+    with dynakv.LocalCluster(3, http="127.0.0.1:0", resp=True, http_api=http_api) as running:
         with running.client(via=0) as kv:
             for number in range(20):
                 kv.put(f"k{number}", b"v")
@@ -263,5 +284,7 @@ def test_the_page_shows_the_cluster_in_a_browser(tmp_path: Path) -> None:
     owners = shown.stdout.partition('<tbody id="owners">')[2].partition("</table>")[0]
     assert sorted(re.findall(r"<th>(\w+)</th>", owners)) == ["n0", "n1", "n2"]
     assert "The key has 2 siblings" in text
-    assert "unseen (6 bytes)" in text
+    assert (
+        ("unseen (6 bytes)" in text) if http_api else ("6 bytes" in text and "unseen" not in text)
+    )
     assert re.search(r"after\s[\d.]+ ms\s+n0\s+replied", text)

@@ -14,7 +14,7 @@ PAGES = ("/", "/status", "/metrics", "/owners/default/card", "/versions/default/
 
 @pytest.fixture(scope="module")
 def node():
-    config = dynakv.NodeConfig(name="n1", storage="memory", n=1, r=1, w=1, http="127.0.0.1:0")
+    config = dynakv.NodeConfig(name="n1", storage="memory", n=1, http="127.0.0.1:0", http_api=True)
     with dynakv.Node(config) as running:
         running.bootstrap()
         running.wait_ready()

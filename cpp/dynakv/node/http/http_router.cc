@@ -132,9 +132,10 @@ std::optional<HttpAnswer> HttpRouter::page(const HttpCall& call) {
 }
 
 Task<> HttpRouter::read_page(PageReads::iterator read) {
-  Task<HttpAnswer> page = read->request.path == kDatabasesPath
-                              ? databases_page(*with_.service, with_.host.core(), read->proof)
-                              : versions_page(*with_.service, read->request.path);
+  Task<HttpAnswer> page =
+      read->request.path == kDatabasesPath
+          ? databases_page(*with_.service, with_.host.core(), read->proof)
+          : versions_page(*with_.service, read->request.path, with_.options.http_api);
   HttpAnswer answer = co_await std::move(page);
   read->response.answer = conditional_page(read->request, std::move(answer));
   finished_reads_.splice(finished_reads_.end(), running_reads_, read);

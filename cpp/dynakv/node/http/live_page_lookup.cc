@@ -42,10 +42,12 @@ function drawVersions(found) {
     const at = x(parse(value.event)[1]);
     parts.push(shape('circle', { cx: at, cy: y, r: 6, fill: 'var(--alive)' }));
     // About as many characters as fit beside the line.
-    const shown = value.text.slice(0, Math.max(8, ($('lookup').clientWidth - 250) / 7));
-    const cut = value.bytes > shown.length ? ' …' : '';
-    parts.push(text(x(most) + 12, y,
-      value.deleted ? 'deleted' : `${shown}${cut} (${number(value.bytes)} bytes)`));
+    const shown = value.text?.slice(0, Math.max(8, ($('lookup').clientWidth - 250) / 7));
+    const size = `${number(value.bytes)} bytes`;
+    // Without the data API, the node sends no text.
+    const label = shown === undefined ? size
+      : `${shown}${value.bytes > shown.length ? ' …' : ''} (${size})`;
+    parts.push(text(x(most) + 12, y, value.deleted ? 'deleted' : label));
   });
   $('versions').setAttribute('height', 24 * lines.length + 4);
   $('versions').replaceChildren(...parts);

@@ -26,13 +26,15 @@ PageJson as_json(const Context& context) {
   return runs;
 }
 
-PageJson as_json(const Sibling& sibling, ObjectKind kind) {
+PageJson as_json(const Sibling& sibling, ObjectKind kind, bool shows_values) {
   const Bytes& stored = sibling.payload.value;
   const auto entry = traits_of(kind).has_entries ? decode_entry(stored) : std::nullopt;
   const Bytes value = entry ? to_string(*entry) : stored;
+  PageJson text;
+  if (shows_values) text = as_ascii(BytesView(value).substr(0, kTextBytesMax));
   return {{"event", to_string(sibling.dot)},
           {"bytes", value.size()},
-          {"text", as_ascii(BytesView(value).substr(0, kTextBytesMax))},
+          {"text", text},
           {"deleted", sibling.deleted}};
 }
 
@@ -47,7 +49,7 @@ PageJson as_json(const Explain& record, const Layout* layout) {
   return {{"coordinator", as_ascii(name_in(layout, record.coordinator))}, {"events", events}};
 }
 
-HttpAnswer page_of(const Outcome& reply, const Layout* layout) {
+HttpAnswer page_of(const Outcome& reply, const Layout* layout, bool shows_values) {
   if (const auto* error = get_if<ErrorReply>(&reply)) {
     const ErrorCode code = error->error.code;
     const bool is_invalid = code == ErrorCode::invalid_argument || code == ErrorCode::key_too_large;
@@ -61,7 +63,9 @@ HttpAnswer page_of(const Outcome& reply, const Layout* layout) {
     object = std::move(*decoded);
   }
   PageJson siblings = PageJson::array();
-  for (const Sibling& each : object.siblings()) siblings.push_back(as_json(each, object.kind()));
+  for (const Sibling& each : object.siblings()) {
+    siblings.push_back(as_json(each, object.kind(), shows_values));
+  }
   return json_page({{"context", as_json(object.context())},
                     {"siblings", siblings},
                     {"request", got.explain ? as_json(*got.explain, layout) : PageJson()}});
@@ -69,7 +73,7 @@ HttpAnswer page_of(const Outcome& reply, const Layout* layout) {
 
 }  // namespace
 
-Task<HttpAnswer> versions_page(DataService& service, std::string path) {
+Task<HttpAnswer> versions_page(DataService& service, std::string path, bool shows_values) {
   auto place = place_in(path);
   if (!place) co_return HttpAnswer{400, place.error().message + "\n"};
   if (service.layout() == nullptr) {
@@ -78,7 +82,7 @@ Task<HttpAnswer> versions_page(DataService& service, std::string path) {
   AnyOperation get =
       GetOperation{std::move(place->bucket), std::move(place->key), {.explain = true}};
   const std::vector<Outcome> outcomes = co_await service.run_unchecked({&get, 1});
-  co_return page_of(outcomes.front(), service.layout());
+  co_return page_of(outcomes.front(), service.layout(), shows_values);
 }
 
 }  // namespace dynakv

@@ -2,7 +2,7 @@
 // behind them, and how the read went. As JSON:
 //
 //   {"context":  ["actor:first-last"],               the events that the object has seen
-//    "siblings": [{"event", "bytes", "text", "deleted"}],            the text: its beginning
+//    "siblings": [{"event", "bytes", "text", "deleted"}],    the text: its beginning, or null
 //    "request":  {"coordinator", "events": [{"after_us", "what", "node", "owner"?}]}}
 #pragma once
 
@@ -14,7 +14,8 @@
 
 namespace dynakv {
 
-/// Reads the key that a path below kVersionsPath names, with the node's own authority.
-Task<HttpAnswer> versions_page(DataService& service, std::string path);
+/// Reads the key that a path below kVersionsPath names, with the node's own authority. Unless it
+/// `shows_values`, each text is null.
+Task<HttpAnswer> versions_page(DataService& service, std::string path, bool shows_values);
 
 }  // namespace dynakv

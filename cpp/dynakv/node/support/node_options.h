@@ -74,7 +74,7 @@ struct NodeOptions {
   /// "host:port" of a port for looks at the node (node/http/http_pages.h); port 0 takes a free one.
   /// Encrypted like the other. Empty: there is none.
   std::string http;
-  /// The HTTP port also serves the data API under /v1. Otherwise it changes nothing.
+  /// The HTTP port also serves the data API under /v1. Otherwise it shows and changes no value.
   bool http_api = false;
   /// "host:port" of a port for the Redis protocol, encrypted like the others. Empty: there is none.
   std::string resp;
