@@ -650,6 +650,8 @@ class NodeOptions:
     listen: str
     http: str
     resp: str
+    r: str
+    w: str
     contact_points: list[str]
     first_cluster: tuple[list[Member], dict[str, str], dict[bytes, dict[str, str]]]
     cluster_on_disk: str

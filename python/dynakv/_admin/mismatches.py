@@ -8,12 +8,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dynakv._admin.obstacles import listed
+from dynakv._backup.format import Properties
+from dynakv._backup.quorums import replicas_of
 from dynakv._common.reading import by_name
 from dynakv._core import Layout
 from dynakv._server.shards import machine_of
 from dynakv._server.status import NodeStatus
 
 _PLACEMENT = ("zone", "capacity")
+_QUORUMS = ("r", "w")
 # Release 0.2.0 reports these only as counters.
 _COUNTED_SETTINGS = ("value_bytes_max", "sibling_count_max")
 
@@ -32,7 +35,11 @@ class Mismatch:
 def mismatches(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mismatch]:
     """Compare the members that have reported their settings."""
     reported = sorted((s for s in statuses if s.settings), key=lambda s: by_name(s.name))
-    return [*_placement(layout, reported), *_differing_settings(reported)]
+    return [
+        *_placement(layout, reported),
+        *_disjoint_quorums(layout, reported),
+        *_differing_settings(reported),
+    ]
 
 
 def _placement(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mismatch]:
@@ -67,6 +74,28 @@ def _slots_sharing_a_machine(layout: Layout) -> int:
     )
 
 
+def _disjoint_quorums(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mismatch]:
+    """Report default quorums that do not overlap, unless a member's configuration states them."""
+    defaults: Properties = dict(layout.properties(b""))
+    n = defaults["n"]
+    r, w = (replicas_of(defaults, name) for name in _QUORUMS)
+    configured = [
+        tuple(replicas_of({**status.settings, "n": n}, name) for name in _QUORUMS)
+        for status in statuses
+        if status.settings and "r" in status.settings  # 0.5.0 does not report it
+    ]
+    if r + w > n or not configured or (r, w) in configured:
+        return []
+    return [
+        Mismatch(
+            f"the default quorums do not overlap (n={n}, r={r}, w={w}), so a read can miss an "
+            "acknowledged write",
+            "run dynakv bucket defaults --r quorum --w quorum, or state r and w in the nodes' "
+            "configuration files to keep them",
+        )
+    ]
+
+
 def _differing_settings(statuses: Sequence[NodeStatus]) -> list[Mismatch]:
     nodes_by_value: dict[str, dict[str, list[str]]] = {}
     for status in statuses:
@@ -76,7 +105,7 @@ def _differing_settings(statuses: Sequence[NodeStatus]) -> list[Mismatch]:
             if f"node.{name}" in status.counters
         }
         for name, value in {**counted, **(status.settings or {})}.items():
-            if name not in _PLACEMENT:
+            if name not in (*_PLACEMENT, *_QUORUMS):
                 nodes_by_value.setdefault(name, {}).setdefault(value, []).append(status.name)
     return [
         Mismatch(

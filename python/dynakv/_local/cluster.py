@@ -77,8 +77,8 @@ class LocalCluster(ClusterWaits):
         How long to wait for all nodes to become ready.
     **fields
         `NodeConfig` fields that override `config`: ``LocalCluster(5, storage="memory", w=3)``.
-        Without a `config`, n, r and w default to 3, 2 and 2, or less if the cluster has too few
-        nodes. ``resp=True`` and ``http_api=True`` serve those protocols on free ports; see
+        Without a `config`, n defaults to 3, or to the number of nodes if that is less.
+        ``resp=True`` and ``http_api=True`` serve those protocols on free ports; see
         `resp_addresses` and `http_addresses`. With a fixed address, the nodes take consecutive
         ports.
 

@@ -67,9 +67,7 @@ def cluster_config(
         content |= config.to_fields()
         content["in_flight_bytes_max"] = config._in_flight_for_copy()
     else:
-        n = fields.get("n", min(3, count))
-        small = min(2, n) if isinstance(n, int) else 2
-        content |= {"n": n, "r": small, "w": small}
+        content["n"] = min(3, count)
     content |= fields
     if isinstance(content.get("resp"), bool):
         content["resp"] = _ANY_PORT if content["resp"] else ""

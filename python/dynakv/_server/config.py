@@ -309,7 +309,7 @@ class NodeConfig:
 
     Examples
     --------
-    >>> NodeConfig(name="n0", storage="memory", n=1, r=1, w=1).listen
+    >>> NodeConfig(name="n0", storage="memory", n=1).listen
     '127.0.0.1:0'
     """
 
@@ -328,8 +328,8 @@ class NodeConfig:
     accept_backup: bool = False
     members: Mapping[str, str] = field(default_factory=dict)
     n: int = 3
-    r: Quorum = 2
-    w: Quorum = 2
+    r: Quorum = "quorum"
+    w: Quorum = "quorum"
     conflict: Literal["siblings", "lww", "crdt", "strong"] = "siblings"
     sloppy: bool = True
     read_repair: ReadRepair = "background"
@@ -489,6 +489,7 @@ class NodeConfig:
         settings = self.to_fields() | {"advertise": self.advertised}
         settings |= {name: os.fsencode(settings[name]) for name in _PATHS}  # whatever the locale is
         options = _core.NodeOptions()
+        options.r, options.w = str(self.r), str(self.w)
         # A subclass may have further fields.
         for each in fields(NodeConfig):
             if each.name not in _NOT_NATIVE:

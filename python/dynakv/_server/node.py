@@ -50,7 +50,7 @@ class Node:
 
     Examples
     --------
-    >>> config = dynakv.NodeConfig(name="solo", storage="memory", n=1, r=1, w=1)
+    >>> config = dynakv.NodeConfig(name="solo", storage="memory", n=1)
     >>> with dynakv.Node(config) as node:
     ...     node.bootstrap()
     ...     node.wait_ready()

@@ -70,7 +70,7 @@ class Simulation(SimFaults):
     n : int
         The replication factor.
     r, w : int, "quorum" or "all", optional
-        The read and write quorums. Default: 2, or 1 if ``n`` is 1.
+        The read and write quorums. Default: "quorum", a majority of ``n``.
     sloppy : bool
         Whether fallback nodes count towards R and W; see `NodeConfig`.
     read_repair : "off", "background" or "blocking"
@@ -156,11 +156,10 @@ class Simulation(SimFaults):
             raise ConfigError(
                 'loss and repeat require network="hostile"; the stream network is reliable'
             )
-        small = min(2, n) if isinstance(n, int) else 2
         fields: dict[str, object] = {
             "n": n,
-            "r": r or small,
-            "w": w or small,
+            "r": r or "quorum",
+            "w": w or "quorum",
             "durability": durability,
         }
         fields |= {"sloppy": sloppy, "read_repair": read_repair, "anti_entropy": anti_entropy}

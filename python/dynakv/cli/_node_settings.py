@@ -88,7 +88,4 @@ def node_config(path: Path | None, given: Mapping[str, Any]) -> dynakv.NodeConfi
     if own is not None:
         content.setdefault("listen", own)
     content.setdefault("log_level", "info")  # a server says what happens to it
-    n = content.get("n", 3)
-    for name in ("r", "w"):
-        content.setdefault(name, min(2, n) if isinstance(n, int) else 2)
     return dynakv.NodeConfig.from_fields(content, origin=str(path or "dynakv serve"))

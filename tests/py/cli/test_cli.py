@@ -621,7 +621,7 @@ def test_node_config_takes_the_file_and_lets_options_win(tmp_path: Path) -> None
     path = tmp_path / "node.toml"
     path.write_text('name = "a"\ndata_dir = "d"\ndurability = "os"\nn = 1\n')
     config = _node_settings.node_config(path, {"name": "b", "durability": None, "insecure": False})
-    assert (config.name, config.durability, config.n, config.w) == ("b", "os", 1, 1)
+    assert (config.name, config.durability, config.n, config.w) == ("b", "os", 1, "quorum")
     assert config.log_level == "info"
     path.write_text('name = "a"\ndata_dir = "d"\nlog_level = "error"\n')
     assert _node_settings.node_config(path, {"log_level": None}).log_level == "error"

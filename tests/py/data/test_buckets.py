@@ -69,7 +69,7 @@ def test_a_bucket_with_keys_gets_another_n() -> None:
         assert set(kv.admin.buckets()) == {"default"}
         assert len(kv.admin.where("a", bucket="carts").owners) == 3
         with pytest.raises(dynakv.ConfigError, match='set r and w as well, for example to "quor'):
-            kv.admin.set_bucket("carts", n=4)
+            kv.admin.set_bucket("carts", n=4, r=2, w=2)
 
 
 @pytest.mark.slow

@@ -206,7 +206,7 @@ def test_a_configuration_file_is_shown_with_the_origin_of_each_value(tmp_path: P
     assert set(given) == {"name", "data_dir", "members", "n"}
     shown = json.loads(show("--json", "--effective")[1])
     assert shown["listen"] == {"value": "127.0.0.1:7401", "from": "derived"}
-    assert shown["w"] == {"value": 1, "from": "derived"}
+    assert shown["w"] == {"value": "quorum", "from": "default"}
     assert shown["durability"] == {"value": "group", "from": "default"}
     path.write_text('name = "a"\ndata_dri = "/d"\n')
     code, output = show()

@@ -278,8 +278,8 @@ def test_the_page_shows_the_cluster_in_a_browser(tmp_path: Path, *, http_api: bo
     assert body.startswith("The cluster is degraded 2 of 3 members up. Unreachable: n2 (")
     assert re.search(r"put [\d.]+ – – 21 ", body)
     assert "Redis commands 0 per second 0 connections" in body
-    assert "HTTP API requests off" in body
-    assert re.search(r"default siblings 3, 2, 2 21 [\d.,]+ (Ki)?B", body)
+    assert ("HTTP API requests off" in body) != http_api
+    assert re.search(r"default siblings 3, quorum, quorum 21 [\d.,]+ (Ki)?B", body)
     assert "polyline" in shown.stdout
     owners = shown.stdout.partition('<tbody id="owners">')[2].partition("</table>")[0]
     assert sorted(re.findall(r"<th>(\w+)</th>", owners)) == ["n0", "n1", "n2"]

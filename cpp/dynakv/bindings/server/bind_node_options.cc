@@ -69,6 +69,8 @@ void bind_node_settings(OptionsClass& add) {
   add.field("tls", &NodeOptions::tls);
   add.field("insecure", &NodeOptions::insecure);
   add.field("zone", &NodeOptions::zone);
+  add.field("r", &NodeOptions::configured_r);
+  add.field("w", &NodeOptions::configured_w);
   add.field("rejoin", &NodeOptions::rejoin);
   add.field("accept_backup", &NodeOptions::accept_backup);
   add.field("development", &NodeOptions::development);

@@ -1,5 +1,6 @@
 #include "dynakv/domain/bucket/bucket.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "dynakv/domain/object/item_key.h"
@@ -56,9 +57,27 @@ const char* text_of(ReadRepair mode) {
   return "background";
 }
 
+bool has_overlapping_quorums(const BucketProperties& bucket) {
+  return bucket.r.count_of(bucket.n) + bucket.w.count_of(bucket.n) > bucket.n;
+}
+
+/// Replaces an inherited number that was chosen for another N, and does not suit this one.
+void adapt_quorums(const BucketProperties& before, const PropertyList& changes,
+                   BucketProperties& after) {
+  if (after.n == before.n) return;
+  const bool loses_overlap = has_overlapping_quorums(before) && !has_overlapping_quorums(after);
+  const auto adapt = [&](const char* name, QuorumSize& size) {
+    const bool is_stated = std::ranges::count(changes, name, &PropertyList::value_type::first) > 0;
+    if (!is_stated && (loses_overlap || size.number() > after.n)) size = QuorumSize::majority();
+  };
+  adapt("r", after.r);
+  adapt("w", after.w);
+}
+
 }  // namespace
 
 Result<BucketProperties> apply_properties(BucketProperties base, const PropertyList& changes) {
+  const BucketProperties before = base;
   for (const auto& [name, value] : changes) {
     if (name == "n") {
       const Result<int> count = parse_count(name, value);
@@ -97,6 +116,7 @@ Result<BucketProperties> apply_properties(BucketProperties base, const PropertyL
                       "'; use n, r, w, conflict, quorum, read_repair or single_partition");
     }
   }
+  adapt_quorums(before, changes, base);
   if (base.is_strong()) {
     base.r = base.w = QuorumSize::majority();
     base.mode = QuorumMode::strict;

@@ -64,8 +64,9 @@ inline constexpr BytesView kOtherBuckets = "";
 
 /// `base` with the named properties changed: n, r, w, conflict (see object_kind_named()),
 /// quorum ("sloppy" or "strict"), read_repair ("off", "background" or "blocking"), single_partition
-/// ("true" or "false"). A strong bucket gets strict majorities, whatever r, w and quorum say.
-/// Errors: invalid_argument for an unknown name or a value that does not fit.
+/// ("true" or "false"). A strong bucket gets strict majorities, whatever r, w and quorum say. With
+/// another n, an unnamed r or w becomes a majority if it would exceed n or end the quorums'
+/// overlap. Errors: invalid_argument for an unknown name or a value that does not fit.
 Result<BucketProperties> apply_properties(BucketProperties base, const PropertyList& changes);
 
 /// Errors: invalid_argument when N, R and W do not fit each other or `member_count` nodes.

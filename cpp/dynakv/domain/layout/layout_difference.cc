@@ -58,4 +58,16 @@ std::string difference(const Layout& kept, const Layout& asked) {
   return text;
 }
 
+std::string difference_at_restart(const Layout& kept, Layout asked) {
+  if (to_number(kept.version) > 1) asked.buckets = kept.buckets;
+  // After a membership change, the list of initial members only supplies contact points.
+  if (to_number(kept.move.begun_from) != 0) asked.members = kept.members;
+  for (auto& [name, properties] : asked.buckets) {
+    const BucketProperties& stored = kept.properties_of(name);
+    if (properties.r == QuorumSize::majority()) properties.r = stored.r;
+    if (properties.w == QuorumSize::majority()) properties.w = stored.w;
+  }
+  return difference(kept, asked);
+}
+
 }  // namespace dynakv

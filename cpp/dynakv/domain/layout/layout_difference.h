@@ -12,4 +12,9 @@ namespace dynakv {
 /// bucket 'votes' is missing". Empty when they are the same.
 std::string difference(const Layout& kept, const Layout& asked);
 
+/// The same for the initial members and properties with which a member of `kept` starts again.
+/// What the cluster may have changed since is not compared. Neither is an R or W that is asked to
+/// be a majority: that is the default, so the configuration leaves it to the cluster.
+std::string difference_at_restart(const Layout& kept, Layout asked);
+
 }  // namespace dynakv

@@ -46,8 +46,15 @@ NodeSettings shared_settings(const NodeOptions& options) {
   return settings;
 }
 
+NodeSettings settings_for_clients(const NodeOptions& options) {
+  NodeSettings settings = shared_settings(options);
+  settings.emplace_back("r", options.configured_r);
+  settings.emplace_back("w", options.configured_w);
+  return settings;
+}
+
 NodeSettings reported_settings(const NodeOptions& options) {
-  return with_placement(shared_settings(options), options.zone, options.capacity_percent);
+  return with_placement(settings_for_clients(options), options.zone, options.capacity_percent);
 }
 
 NodeSettings reported_settings(const Hello& hello) {

@@ -15,7 +15,10 @@ namespace dynakv {
 /// the node that handles it.
 NodeSettings shared_settings(const NodeOptions& options);
 
-/// The shared settings, followed by the configured zone and capacity.
+/// The shared settings, followed by the configured default R and W.
+NodeSettings settings_for_clients(const NodeOptions& options);
+
+/// Those, followed by the configured zone and capacity.
 NodeSettings reported_settings(const NodeOptions& options);
 /// The same for the sender of a Hello. Release 0.2.0 and earlier ones report only the last two.
 NodeSettings reported_settings(const Hello& hello);

@@ -420,7 +420,7 @@ void NodeLoop::handle_peer_up(const Hello& hello) {
 }
 
 void NodeLoop::complete_padding(HelloPadding& padding, bool is_for_client) const {
-  padding.settings = shared_settings(options_);
+  padding.settings = is_for_client ? settings_for_clients(options_) : shared_settings(options_);
   if (is_for_client) return;
   frontends_.introduce(padding.settings);
   padding.first_cluster = core().formation_terms();

@@ -70,11 +70,7 @@ Status ClusterFormation::check_against_layout(const FirstCluster& first) const {
   asked.members = first.members;
   asked.buckets = first.buckets;
   asked.buckets.emplace(kOtherBuckets, first.defaults);
-  // They may have changed since.
-  if (to_number(view_.version()) > 1) asked.buckets = view_.layout().buckets;
-  // After a membership change, the list of first members only supplies contact points.
-  if (to_number(view_.layout().move.begun_from) != 0) asked.members = view_.layout().members;
-  const std::string differing = difference(view_.layout(), asked);
+  const std::string differing = difference_at_restart(view_.layout(), std::move(asked));
   if (differing.empty()) return {};
   return fail(ErrorCode::invalid_argument,
               "the node '" + options_.name + "' already belongs to a cluster: " + differing +

@@ -132,7 +132,12 @@ Status LayoutKeeper::adopt(const Layout& layout) {
   if (view_.has_layout()) {
     // Its buckets may have changed since.
     if (view_.layout().cluster == layout.cluster) return {};
-    const std::string differing = difference(view_.layout(), layout);
+    // The cluster's ID depends on the quorums, which the configuration need not state.
+    const std::string differing = difference_at_restart(view_.layout(), layout);
+    const bool has_same_nodes =
+        to_number(view_.layout().move.begun_from) != 0 ||
+        std::ranges::equal(view_.layout().members, layout.members, {}, &Member::id, &Member::id);
+    if (differing.empty() && has_same_nodes) return {};
     return fail(ErrorCode::invalid_argument,
                 "the node '" + options_.name + "' already belongs to another cluster" +
                     (differing.empty() ? "" : ": " + differing) +

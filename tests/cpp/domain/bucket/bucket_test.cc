@@ -25,13 +25,19 @@ TEST(BucketProperties, DefaultsAreDynamosUsualOnes) {
 
 TEST(BucketProperties, ChangesOnlyWhatIsNamed) {
   const Result<BucketProperties> changed =
-      apply_properties({}, {{"n", "5"}, {"w", "quorum"}, {"conflict", "lww"}});
+      apply_properties({}, {{"n", "4"}, {"w", "quorum"}, {"conflict", "lww"}});
   ASSERT_TRUE(changed);
-  EXPECT_EQ(changed->n, 5);
+  EXPECT_EQ(changed->n, 4);
   EXPECT_EQ(changed->r, QuorumSize::count(2));
   EXPECT_EQ(changed->w, QuorumSize::majority());
   EXPECT_EQ(changed->kind, ObjectKind::last_write_wins);
   EXPECT_EQ(*apply_properties({}, {}), BucketProperties{});
+}
+
+TEST(BucketProperties, AnUnnamedQuorumThatDoesNotSuitAnotherNBecomesAMajority) {
+  EXPECT_EQ(apply_properties({}, {{"n", "5"}, {"w", "quorum"}})->r, QuorumSize::majority());
+  EXPECT_EQ(apply_properties({}, {{"n", "1"}})->w, QuorumSize::majority());
+  EXPECT_EQ(apply_properties({}, {{"n", "5"}, {"r", "2"}})->r, QuorumSize::count(2));
 }
 
 TEST(BucketProperties, TextRoundTrip) {
