@@ -15,8 +15,6 @@ x-node: &node
     - --data-dir=/var/lib/dynakv/data
     - --listen=0.0.0.0:7400
     - --resp=0.0.0.0:6379
-    # Job queues need lists and transactions, which only strong databases have.
-    - --resp-consistency=strong
     - --http=0.0.0.0:7480
     - --http-api
     - --insecure

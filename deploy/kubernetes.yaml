@@ -91,8 +91,6 @@ spec:
             - --resp=0.0.0.0:6379
             # Sentinel clients verify this name.
             - --resp-advertise=$(POD_NAME).dynakv.$(POD_NAMESPACE).svc:6379
-            # Job queues need lists and transactions, which only strong databases have.
-            - --resp-consistency=strong
             - --log-format=json
             # The rest of the container's limit is for the page cache and for long commands.
             - --memory=1GiB

@@ -78,7 +78,7 @@ def work(name: str, addresses: Sequence[str]) -> None:
 
 
 def main(rounds: int = 3) -> None:
-    with dynakv.LocalCluster(3, mode="process", resp=True, resp_consistency="strong") as cluster:
+    with dynakv.LocalCluster(3, mode="process", resp=True) as cluster:
         queue, expected = JobQueue(cluster.resp_addresses), {}
 
         def submit(count: int) -> None:

@@ -196,7 +196,7 @@ def main() -> None:
     parser.add_argument("records", nargs="*", type=int, default=[100_000, 1_000_000])
     sizes = sorted(parser.parse_args().records)
     sys.stdout.reconfigure(line_buffering=True)
-    with dynakv.LocalCluster(5, mode="process", resp=True, resp_consistency="strong") as cluster:
+    with dynakv.LocalCluster(5, mode="process", resp=True) as cluster:
         database = Database(cluster)
         empty = database.light_load(15)
         for records in sizes:

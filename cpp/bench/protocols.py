@@ -78,7 +78,10 @@ def measure_idle_memory() -> None:
     """Print by how much one idle connection grows a node's resident memory."""
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
-    with dynakv.LocalCluster(1, mode="process", resp=True) as cluster, ExitStack() as stack:
+    with (
+        dynakv.LocalCluster(1, mode="process", resp=True, resp_consistency="eventual") as cluster,
+        ExitStack() as stack,
+    ):
         status = Path(f"/proc/{cluster.nodes[0].pid}/statm")
         before = int(status.read_text().split()[1])
         for _ in range(IDLE_CONNECTIONS):

@@ -19,7 +19,6 @@ data:
     http = "0.0.0.0:7480"
     http_api = true
     resp = "0.0.0.0:6379"
-    resp_consistency = "strong"
     log_format = "json"
     allow_spares = true
     # The rest of the container's limit is for the page cache and for long commands.

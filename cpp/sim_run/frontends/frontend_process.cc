@@ -24,6 +24,7 @@ NodeOptions options_of(const Simulation& simulation, int node, const FrontendLim
                       .http = "127.0.0.1:80",
                       .http_api = true,
                       .resp = "127.0.0.1:6379",
+                      .creates_strong_databases = false,
                       .script_timeout = seconds(2),
                       .protocol = simulation.options().protocol,
                       .output_bytes_max = limits.output_bytes};

@@ -180,14 +180,15 @@ class NodeConfig:
         itself and announces nothing, which spreads clients over the nodes but does not work with
         Jedis, Lettuce or Redisson. Give all nodes the same value.
     resp_consistency : "eventual" or "strong"
-        The kind of a Redis database that is created by a write through this node. An eventual one
-        is a ``crdt`` bucket. Its writes need any W nodes, and its reads R nodes that include an
-        owner. A strong one needs a majority of its owners, and has lists, sorted sets, blocking
-        commands and atomic transactions. An existing database keeps its kind.
+        The kind of a Redis database that is created by a write through this node. A strong one
+        needs a majority of its owners, and has lists, sorted sets, blocking commands and atomic
+        transactions. An eventual one is a ``crdt`` bucket. Its writes need any W nodes, and its
+        reads R nodes that include an owner. An existing database keeps its kind.
     resp_quorum : "bucket" or "local_quorum"
         The read and write quorum of this node's Redis clients in eventual databases: the bucket's
         `r` and `w`, or a majority of the replicas in the node's datacenter. Commands that need a
-        majority of all replicas, and strong databases, are not affected.
+        majority of all replicas, and strong databases, are not affected. "local_quorum" requires
+        ``resp_consistency="eventual"``.
     script_timeout : float, seconds
         The CPU time that a Lua script may take, during which its database does nothing else. At
         most 5; 0 disables scripts. In an eventual database a script blocks its whole node, so a
@@ -351,7 +352,7 @@ class NodeConfig:
     slow_request: float = 0.0
     development: bool = False
     custom_memtable: bool = True
-    resp_consistency: Literal["eventual", "strong"] = "eventual"
+    resp_consistency: Literal["eventual", "strong"] = "strong"
     script_timeout: float = 5.0
     resp_quorum: Literal["bucket", "local_quorum"] = "bucket"
     resp_advertise: str = ""
@@ -382,6 +383,11 @@ class NodeConfig:
             if getattr(self, name) not in allowed:
                 words = ", ".join(f'"{word}"' for word in allowed)
                 raise ConfigError(f"{name} is {getattr(self, name)!r}; use one of {words}")
+        if self.resp_quorum != "bucket" and self.resp_consistency != "eventual":
+            raise ConfigError(
+                "resp_quorum has no effect on strong Redis databases; set resp_consistency to "
+                '"eventual", or remove resp_quorum'
+            )
         for name in _TEXTS:
             value = getattr(self, name)
             if not isinstance(value, str):

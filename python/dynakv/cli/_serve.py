@@ -230,13 +230,15 @@ def serve(
         ),
     ] = None,
     resp_consistency: Annotated[
-        Literal["eventual", "strong"] | None, typer.Option(help=RESP_CONSISTENCY_HELP)
+        Literal["eventual", "strong"] | None,
+        typer.Option(help=f"{RESP_CONSISTENCY_HELP} Default: strong."),
     ] = None,
     resp_quorum: Annotated[
         Literal["bucket", "local_quorum"] | None,
         typer.Option(
             help="Quorum of Redis commands in eventual databases: the bucket's r and w, or a "
-            "majority in this node's datacenter. Default: bucket."
+            "majority in this node's datacenter, which requires --resp-consistency eventual. "
+            "Default: bucket."
         ),
     ] = None,
     resp_advertise: Annotated[

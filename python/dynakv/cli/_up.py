@@ -69,7 +69,7 @@ def up(
     ] = None,
     resp_consistency: Annotated[
         Literal["eventual", "strong"], typer.Option(help=RESP_CONSISTENCY_HELP)
-    ] = "eventual",
+    ] = "strong",
     http_api: Annotated[
         bool, typer.Option("--http-api", help="Serve the HTTP API from each node, on free ports.")
     ] = False,

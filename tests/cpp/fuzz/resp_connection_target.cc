@@ -96,7 +96,8 @@ class RespNode final : FrontendHost, ConnectionProblems {
   const ClientHabits habits_;
   testing::CoreCluster cluster_ =
       single_node(habits_.first_database, habits_.interpreter, habits_.is_strong);
-  const NodeOptions options_{.name = "n0", .script_timeout = milliseconds(20)};
+  const NodeOptions options_{
+      .name = "n0", .creates_strong_databases = false, .script_timeout = milliseconds(20)};
   DataService service_{options_, Random(1), shared_ring};
   resp::Server server_{.context = {options_, *this, *this, service_}};
   resp::Pipeline pipeline_{{.server = server_, .caller = Caller(service_), .id = 1},

@@ -105,7 +105,9 @@ def put_in_chunks_through_http(cluster, key, value):
 def test_more_large_writers_than_fit_into_a_port_s_memory_all_succeed(write):
     value = bytes(range(256)) * (24 << 10)
     with (
-        dynakv.LocalCluster(1, memory="512MiB", resp=True, http_api=True) as cluster,
+        dynakv.LocalCluster(
+            1, memory="512MiB", resp=True, resp_consistency="eventual", http_api=True
+        ) as cluster,
         ThreadPoolExecutor(16) as pool,
     ):
         list(pool.map(lambda i: write(cluster, f"file{i}", value), range(16)))
@@ -129,7 +131,10 @@ def test_a_write_whose_client_left_during_a_long_wait_is_dropped(uploads, waits)
     """The client may have written a newer value since."""
     value = bytes(700 << 10)
     port, stalled, whole = uploads(value)
-    with dynakv.LocalCluster(1, resp=True, http_api=True) as cluster, ExitStack() as stack:
+    with (
+        dynakv.LocalCluster(1, resp=True, resp_consistency="eventual", http_api=True) as cluster,
+        ExitStack() as stack,
+    ):
 
         def send(request):
             address = host_and_port(getattr(cluster, port)[0])

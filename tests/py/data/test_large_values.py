@@ -23,7 +23,12 @@ PATIENT = dynakv.RequestOptions(timeout=60)
 
 
 def new_cluster(size, **fields):
-    fields = {"storage": "memory", "resp": True, "buckets": BUCKETS} | fields
+    fields = {
+        "storage": "memory",
+        "resp": True,
+        "resp_consistency": "eventual",
+        "buckets": BUCKETS,
+    } | fields
     return dynakv.LocalCluster(size, **fields)
 
 

@@ -14,7 +14,9 @@ from tests.resp_client import RespClient
 def served():
     """Yield four nodes, so that every key has a node that does not own it."""
     buckets = {"typed": {"conflict": "crdt"}, "votes": {"conflict": "lww"}}
-    with dynakv.LocalCluster(4, storage="memory", buckets=buckets, resp=True, http_api=True) as it:
+    with dynakv.LocalCluster(
+        4, storage="memory", buckets=buckets, resp=True, resp_consistency="eventual", http_api=True
+    ) as it:
         yield it
 
 

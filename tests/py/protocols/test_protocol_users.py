@@ -14,7 +14,9 @@ httpx = pytest.importorskip("httpx")
 
 @pytest.fixture(scope="module")
 def guarded():
-    with dynakv.LocalCluster(1, storage="memory", tls=True, resp=True, http_api=True) as cluster:
+    with dynakv.LocalCluster(
+        1, storage="memory", tls=True, resp=True, resp_consistency="eventual", http_api=True
+    ) as cluster:
         admin = cluster.client().admin
         admin.grant("client", "admin")
         admin.grant("shop", "write", buckets="db0")

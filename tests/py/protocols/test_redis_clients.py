@@ -87,7 +87,7 @@ def test_flask_sessions_survive_the_kill_of_each_node():
     spec = importlib.util.spec_from_file_location("example", ROOT / "examples/flask_sessions.py")
     example = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(example)
-    with dynakv.LocalCluster(3, mode="process", resp=True) as cluster:
+    with dynakv.LocalCluster(3, mode="process", resp=True, resp_consistency="eventual") as cluster:
         app = example.make_app(cluster.resp_addresses)
         browser = app.test_client()
         assert browser.get("/").json == {"yours": 1, "all": 1}

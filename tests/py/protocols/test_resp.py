@@ -28,7 +28,9 @@ def test_python_sees_the_same_data(served, resp):
 
 
 def test_a_bucket_with_other_data_is_not_taken_over():
-    with dynakv.LocalCluster(1, storage="memory", resp=True) as cluster:
+    with dynakv.LocalCluster(
+        1, storage="memory", resp=True, resp_consistency="eventual"
+    ) as cluster:
         cluster.client().bucket("db0").put("mine", b"v")
         with RespClient(cluster.resp_addresses[0]) as client:
             assert b"conflict='siblings'" in client("SET", "k", "v")[1]
@@ -42,7 +44,9 @@ def test_concurrent_first_writes_all_succeed_with_a_node_down():
         with RespClient(cluster.resp_addresses[number % 2]) as client:
             return client("SELECT", number % 3), client("INCR", "n")[0]
 
-    with dynakv.LocalCluster(3, storage="memory", resp=True) as cluster:
+    with dynakv.LocalCluster(
+        3, storage="memory", resp=True, resp_consistency="eventual"
+    ) as cluster:
         cluster.kill(2)
         with ThreadPoolExecutor(12) as pool:
             assert list(pool.map(write, range(12))) == [(OK, ":")] * 12
@@ -168,7 +172,12 @@ def test_an_http_request_runs_nothing(served, resp):
 
 
 def test_clients_that_do_not_read_are_evicted_and_others_are_served(wait_until):
-    options = {"storage": "memory", "resp": True, "in_flight_bytes_max": 64 << 20}
+    options = {
+        "storage": "memory",
+        "resp": True,
+        "resp_consistency": "eventual",
+        "in_flight_bytes_max": 64 << 20,
+    }
     with dynakv.LocalCluster(1, **options) as cluster, ExitStack() as stack:
         polite, deaf, slow = (
             stack.enter_context(RespClient(cluster.resp_addresses[0])) for _ in range(3)
@@ -209,7 +218,10 @@ def test_the_connection_beyond_the_limit_is_told_so():
     if hard < 12_000:
         pytest.skip("not permitted: 12,000 file descriptors")
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    with dynakv.LocalCluster(1, mode="process", resp=True) as cluster, ExitStack() as stack:
+    with (
+        dynakv.LocalCluster(1, mode="process", resp=True, resp_consistency="eventual") as cluster,
+        ExitStack() as stack,
+    ):
         for _ in range(10_000):
             assert stack.enter_context(RespClient(cluster.resp_addresses[0]))("PING")[0] == "+"
         with RespClient(cluster.resp_addresses[0]) as late:
@@ -220,7 +232,9 @@ def test_the_connection_beyond_the_limit_is_told_so():
 def test_without_a_majority_only_what_writes_nothing_is_answered():
     buckets = {"db0": {"conflict": "crdt", "n": 2, "r": 1, "w": 1}}
     with (
-        dynakv.LocalCluster(2, storage="memory", resp=True, buckets=buckets) as cluster,
+        dynakv.LocalCluster(
+            2, storage="memory", resp=True, resp_consistency="eventual", buckets=buckets
+        ) as cluster,
         RespClient(cluster.resp_addresses[0]) as client,
     ):
         cluster.kill(1)

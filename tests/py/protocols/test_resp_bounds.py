@@ -18,7 +18,9 @@ OK, PONG = ("+", b"OK"), ("+", b"PONG")
 @pytest.fixture
 def alone():
     """Yield a node that needs no disk and no peer, so nothing else interrupts a command."""
-    with dynakv.LocalCluster(1, storage="memory", resp=True) as cluster:
+    with dynakv.LocalCluster(
+        1, storage="memory", resp=True, resp_consistency="eventual"
+    ) as cluster:
         yield cluster
 
 
@@ -84,7 +86,12 @@ def test_large_replies_wait_for_their_reader_outside_memory(alone, connect, comm
 
 
 def test_the_reply_of_exec_counts_towards_the_budget():
-    options = {"storage": "memory", "resp": True, "in_flight_bytes_max": 64 << 20}
+    options = {
+        "storage": "memory",
+        "resp": True,
+        "resp_consistency": "eventual",
+        "in_flight_bytes_max": 64 << 20,
+    }
     with dynakv.LocalCluster(1, **options) as cluster:
         with RespClient(cluster.resp_addresses[0]) as client:
             client("SET", "large", b"x" * 1_000_000)
@@ -114,7 +121,9 @@ def test_tryagain_in_exec_means_that_the_batch_changed_nothing():
         "db0": {"conflict": "crdt", "n": 2, "r": 1, "w": 1},
         "db1": {"conflict": "crdt", "n": 2, "r": 2, "w": 2},
     }
-    with dynakv.LocalCluster(2, storage="memory", resp=True, buckets=buckets) as cluster:
+    with dynakv.LocalCluster(
+        2, storage="memory", resp=True, resp_consistency="eventual", buckets=buckets
+    ) as cluster:
         cluster.kill(1)
         write, failing = [("SELECT", 0), ("INCR", "n")], [("SELECT", 1), ("GET", "k")]
         with RespClient(cluster.resp_addresses[0]) as client:

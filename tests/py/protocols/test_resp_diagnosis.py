@@ -70,7 +70,9 @@ def test_the_slow_log_names_the_key_and_the_client_but_no_value():
 
 def test_the_threshold_of_the_slow_log_can_be_below_a_millisecond():
     with (
-        dynakv.LocalCluster(2, n=2, storage="memory", resp=True, slow_request=1e-10) as cluster,
+        dynakv.LocalCluster(
+            2, n=2, storage="memory", resp=True, resp_consistency="eventual", slow_request=1e-10
+        ) as cluster,
         RespClient(cluster.resp_addresses[0]) as client,
     ):
         keys = [b"k%d" % number for number in range(50)]
@@ -112,7 +114,9 @@ def test_clients_of_all_nodes_are_listed_unblocked_and_killed(connect_strong, wa
 @pytest.fixture
 def fresh():
     buckets = {"db0": {"conflict": "strong", "single_partition": True}}
-    with dynakv.LocalCluster(4, storage="memory", resp=True, http_api=True, buckets=buckets) as it:
+    with dynakv.LocalCluster(
+        4, storage="memory", resp=True, resp_consistency="eventual", http_api=True, buckets=buckets
+    ) as it:
         yield it
 
 

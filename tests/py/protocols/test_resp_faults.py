@@ -68,7 +68,7 @@ def test_acknowledged_writes_and_deletes_hold(wait_until, rounds):
     print(f"replay: DYNAKV_SEED={seed} pytest {__file__}")
     rng, stop, onset = random.Random(seed), threading.Event(), Onsets()
     with (
-        dynakv.LocalCluster(4, mode="process", resp=True) as cluster,
+        dynakv.LocalCluster(4, mode="process", resp=True, resp_consistency="eventual") as cluster,
         ThreadPoolExecutor(8) as pool,
     ):
         writers = [Writer(i, cluster.resp_addresses, seed, onset) for i in range(8)]
@@ -111,7 +111,9 @@ def test_acknowledged_writes_and_deletes_hold(wait_until, rounds):
 @pytest.mark.slow
 def test_rewrites_and_conditions_keep_one_coordinator_across_a_slow_link():
     count = 25
-    with dynakv.LocalCluster(3, storage="memory", resp=True) as cluster:
+    with dynakv.LocalCluster(
+        3, storage="memory", resp=True, resp_consistency="eventual"
+    ) as cluster:
         with RespClient(cluster.resp_addresses[0]) as client:
             client("SET", "warm", "1")
         cluster.delay(0, 1, 0.03)
@@ -140,7 +142,9 @@ def test_rewrites_and_conditions_keep_one_coordinator_across_a_slow_link():
 )
 def test_a_write_whose_reply_is_lost_reports_what_its_first_attempt_did(words, expected):
     keys = [f"k{number}" for number in range(16)]
-    with dynakv.LocalCluster(3, storage="memory", resp=True) as cluster:
+    with dynakv.LocalCluster(
+        3, storage="memory", resp=True, resp_consistency="eventual"
+    ) as cluster:
         address = cluster.resp_addresses[1]
         with RespClient(address) as client:
             for key in keys:

@@ -77,7 +77,9 @@ def test_a_subscription_beyond_a_limit_is_refused_whole(resp):
 
 
 def test_members_that_are_down_or_have_no_redis_port_do_not_stop_a_message():
-    with dynakv.LocalCluster(3, storage="memory", resp=True) as cluster:
+    with dynakv.LocalCluster(
+        3, storage="memory", resp=True, resp_consistency="eventual"
+    ) as cluster:
         cluster.add_node(resp="")
         cluster.kill(2)
         with (
@@ -91,7 +93,9 @@ def test_members_that_are_down_or_have_no_redis_port_do_not_stop_a_message():
 @pytest.mark.slow
 def test_a_message_reaches_a_node_that_is_suspect_but_still_connected(wait_until):
     with (
-        dynakv.LocalCluster(2, n=2, storage="memory", resp=True) as cluster,
+        dynakv.LocalCluster(
+            2, n=2, storage="memory", resp=True, resp_consistency="eventual"
+        ) as cluster,
         RespClient(cluster.resp_addresses[0]) as publisher,
         RespClient(cluster.resp_addresses[1]) as subscriber,
     ):

@@ -12,7 +12,9 @@ BUCKET = {"conflict": "crdt", "n": 6, "r": "quorum", "w": "quorum", "sloppy": Fa
 def test_a_local_quorum_serves_without_the_other_datacenter(quorum):
     options = {"zones": ["dc1/r1", "dc2/r1"], "buckets": {"db0": BUCKET}, "resp_quorum": quorum}
     with (
-        dynakv.LocalCluster(6, storage="memory", resp=True, **options) as cluster,
+        dynakv.LocalCluster(
+            6, storage="memory", resp=True, resp_consistency="eventual", **options
+        ) as cluster,
         RespClient(cluster.resp_addresses[0]) as client,
     ):
         client.value("MSET", "old", 1, "gone", 2)

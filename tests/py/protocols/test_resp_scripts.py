@@ -67,7 +67,9 @@ def test_an_aborted_flush_deletes_nothing(strong):
 
 def test_scripts_can_be_turned_off():
     with (
-        dynakv.LocalCluster(1, storage="memory", resp=True, script_timeout=0) as cluster,
+        dynakv.LocalCluster(
+            1, storage="memory", resp=True, resp_consistency="eventual", script_timeout=0
+        ) as cluster,
         RespClient(cluster.resp_addresses[0]) as client,
     ):
         assert b"script_timeout = 0" in client("EVAL", "return 1", 0)[1]

@@ -25,7 +25,12 @@ def health(cluster, page, node=0):
 
 
 def three_nodes(resp_master="agreed", storage="memory", **buckets):
-    settings = {"resp": True, "http_api": True, "resp_master": resp_master}
+    settings = {
+        "resp": True,
+        "resp_consistency": "eventual",
+        "http_api": True,
+        "resp_master": resp_master,
+    }
     return dynakv.LocalCluster(3, storage=storage, buckets=buckets, **settings)
 
 
@@ -172,7 +177,9 @@ def test_a_node_that_is_cut_off_calls_no_client_away_from_the_master(wait_until)
 @pytest.mark.thorough
 def test_each_datacenter_has_a_master_of_its_own(wait_until):
     settings = {"zones": ["dc1/r1", "dc2/r1"], "buckets": {"db0": STRONG | {"n": 4}}}
-    with dynakv.LocalCluster(4, storage="memory", resp=True, **settings) as cluster:
+    with dynakv.LocalCluster(
+        4, storage="memory", resp=True, resp_consistency="eventual", **settings
+    ) as cluster:
         for datacenter in (0, 1):
             nodes = [node for node in owners_of_db0(cluster) if node % 2 == datacenter]
             wait_until(all_name(cluster, nodes, nodes[0]))
@@ -183,7 +190,9 @@ def test_each_datacenter_has_a_master_of_its_own(wait_until):
 
 
 def test_any_reader_hears_of_a_master_and_only_an_admin_can_name_one():
-    with dynakv.LocalCluster(1, storage="memory", resp=True, tls=True) as cluster:
+    with dynakv.LocalCluster(
+        1, storage="memory", resp=True, resp_consistency="eventual", tls=True
+    ) as cluster:
         admin = cluster.client().admin
         admin.grant("client", "admin")
         admin.grant("operator", "admin")
@@ -235,7 +244,12 @@ def test_wrong_questions_get_the_replies_of_redis(strong):
     ("given", "told"), [("db.example:1", "db.example:1"), ("[::1]:7", "::1:7")]
 )
 def test_the_name_and_the_address_are_settings(given, told):
-    settings = {"resp": True, "resp_service_name": "jobs", "resp_advertise": given}
+    settings = {
+        "resp": True,
+        "resp_consistency": "eventual",
+        "resp_service_name": "jobs",
+        "resp_advertise": given,
+    }
     with dynakv.LocalCluster(1, n=1, storage="memory", **settings) as cluster:
         assert [master_at(cluster.resp_addresses[0], it) for it in ("jobs", "mymaster")] == [
             told,

@@ -116,7 +116,12 @@ class Interfaces:
     """A new node, and a client of each kind."""
 
     def __init__(self, stack: ExitStack, **settings) -> None:
-        settings = {"storage": "memory", "resp": True, "http_api": True} | settings
+        settings = {
+            "storage": "memory",
+            "resp": True,
+            "resp_consistency": "eventual",
+            "http_api": True,
+        } | settings
         self.cluster = stack.enter_context(dynakv.LocalCluster(1, **settings))
         self.at = ("--at", self.cluster.addresses[0], "--timeout", 30)
         self.kv = self.cluster.client(options=dynakv.RequestOptions(timeout=30))

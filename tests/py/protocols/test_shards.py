@@ -23,6 +23,7 @@ def serve(directory):
     command = [sys.executable, "-m", "dynakv", "serve", "--name", "a", "--data-dir", directory]
     command += ["-n", "1", "--shards", str(SHARDS), "--listen", "127.0.0.1:0", "--json"]
     command += ["--resp", "127.0.0.1:0", "--http", "127.0.0.1:0", "--http-api"]
+    command += ["--resp-consistency", "eventual"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             shards, text = [], ""

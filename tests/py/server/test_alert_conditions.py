@@ -108,7 +108,11 @@ def fires(machines):
 
 def form(machines, names=NAMES, **settings):
     for name in names:
-        ports = {"http": machines.http(name), "resp": machines.resp(name)}
+        ports = {
+            "http": machines.http(name),
+            "resp": machines.resp(name),
+            "resp_consistency": "eventual",
+        }
         machines.configure(name, names, n=len(names), buckets=DATABASE, **ports, **settings)
     machines.start(*names)
     if len(names) > 1:

@@ -163,7 +163,9 @@ def test_every_port_takes_the_largest_value_on_a_small_budget(machines):
 @pytest.mark.slow
 def test_a_gibibyte_serves_large_redis_replies_and_concurrent_large_values(machines):
     redis = pytest.importorskip("redis")
-    machines.configure("a", "a", n=1, memory="1GiB", resp=machines.resp("a"))
+    machines.configure(
+        "a", "a", n=1, memory="1GiB", resp=machines.resp("a"), resp_consistency="eventual"
+    )
     machines.start("a")
     keys, value = [f"k{number}" for number in range(32)], os.urandom(MIB)
     client = redis.Redis.from_url(f"redis://{machines.resp('a')}", socket_timeout=60)

@@ -110,7 +110,14 @@ def test_quorums(machines, sloppy):
 def test_the_settings_of_storage_and_memory(machines, is_changed):
     changes = {"durability": "os", "custom_memtable": False, "in_flight_bytes_max": 34 << 20}
     settings = changes if is_changed else {}
-    machines.configure("a", n=1, resp=machines.resp("a"), value_bytes_max=16 << 20, **settings)
+    machines.configure(
+        "a",
+        n=1,
+        resp=machines.resp("a"),
+        resp_consistency="eventual",
+        value_bytes_max=16 << 20,
+        **settings,
+    )
     machines.start("a")
     with machines.connect("a") as kv:
         for number in range(100):

@@ -22,7 +22,12 @@ KEYS = [f"k{number}" for number in range(30)]
 def form(machines, names=NAMES, last_launcher=()):
     for name in names:
         machines.configure(
-            name, names, http=machines.http(name), http_api=True, resp=machines.resp(name)
+            name,
+            names,
+            http=machines.http(name),
+            http_api=True,
+            resp=machines.resp(name),
+            resp_consistency="eventual",
         )
     machines.launch(*names[:-1])
     machines.launcher = last_launcher

@@ -22,7 +22,7 @@ def set_clock(machines, offset_s):
 @pytest.mark.slow
 def test_redis_times_and_ttls_follow_the_majority_and_the_clock_is_named(machines):
     for name in NAMES:
-        machines.configure(name, NAMES, resp=machines.resp(name))
+        machines.configure(name, NAMES, resp=machines.resp(name), resp_consistency="eventual")
     machines.launch("n1", "n2")
     set_clock(machines, -7200)
     machines.launcher = [

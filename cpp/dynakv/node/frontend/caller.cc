@@ -28,6 +28,24 @@ Task<bool> has_any_key(DataService& service, Bytes keyspace) {
   co_return false;
 }
 
+/// Another change may be chosen in its place.
+Task<> propose_bucket(DataService& service, const Layout& parent, const Bytes& bucket,
+                      BucketProperties properties) {
+  AnyOperation change = StatusOperation{
+      .next_layout = encode_layout(value_or_throw(with_bucket(parent, bucket, properties)))};
+  std::vector<Outcome> outcomes = co_await service.run_unchecked({&change, 1});
+  const auto* failed = get_if<ErrorReply>(&outcomes.front());
+  if (failed == nullptr || service.layout()->version != parent.version) co_return;
+  // Whatever becomes of the layout, the caller's own write was not sent.
+  throw RequestFailed(failed->error.code,
+                      "cannot create " + title_of_bucket(bucket) + ": " + failed->error.message);
+}
+
+RequestFailed contention_error(BytesView bucket) {
+  return RequestFailed(ErrorCode::overloaded,
+                       "cannot create " + title_of_bucket(bucket) + ": the layout keeps changing");
+}
+
 }  // namespace
 
 Object object_or_throw(Outcome& outcome) {
@@ -76,8 +94,7 @@ Task<> Caller::create_typed_bucket(Bytes bucket, ObjectKind kind) const {
                               " has a partition for each key; the Redis protocol can write to a "
                               "strong bucket only if it was created with single_partition");
     }
-    if (!is_taken) is_taken = co_await has_any_key(*service_, bucket);
-    if (!is_taken) is_taken = co_await has_any_key(*service_, item_keyspace_of(bucket));
+    if (!is_taken) is_taken = co_await holds_keys(bucket);
     // Another caller may have created it, and written to it, during the scans.
     if (service_->layout()->version != parent.version) continue;
     if (is_taken && kind == ObjectKind::crdt) {
@@ -92,18 +109,26 @@ Task<> Caller::create_typed_bucket(Bytes bucket, ObjectKind kind) const {
     properties = value_or_throw(apply_properties(
         properties, {{"conflict", std::string(traits_of(kind).name)},
                      {"single_partition", kind == ObjectKind::strong ? "true" : "false"}}));
-    AnyOperation change = StatusOperation{
-        .next_layout = encode_layout(value_or_throw(with_bucket(parent, bucket, properties)))};
-    std::vector<Outcome> outcomes = co_await service_->run_unchecked({&change, 1});
-    if (auto* failed = get_if<ErrorReply>(&outcomes.front())) {
-      if (service_->layout()->version != parent.version) continue;
-      // Whatever becomes of the layout, the caller's own write was not sent.
-      throw RequestFailed(failed->error.code, "cannot create " + title_of_bucket(bucket) + ": " +
-                                                  failed->error.message);
-    }
+    co_await propose_bucket(*service_, parent, bucket, properties);
   }
-  throw RequestFailed(ErrorCode::overloaded,
-                      "cannot create " + title_of_bucket(bucket) + ": the layout keeps changing");
+  throw contention_error(bucket);
+}
+
+Task<> Caller::record_used_bucket(Bytes bucket) const {
+  const bool is_used = co_await holds_keys(bucket);
+  if (!is_used) co_return;
+  for (int attempt = 0; attempt < kProposalCountMax; ++attempt) {
+    const Layout parent = *service_->layout();
+    if (parent.buckets.contains(bucket)) co_return;
+    co_await propose_bucket(*service_, parent, bucket, parent.properties_of(bucket));
+  }
+  throw contention_error(bucket);
+}
+
+Task<bool> Caller::holds_keys(Bytes bucket) const {
+  const bool has_key = co_await has_any_key(*service_, bucket);
+  if (has_key) co_return true;
+  co_return co_await has_any_key(*service_, item_keyspace_of(bucket));
 }
 
 }  // namespace dynakv

@@ -78,6 +78,11 @@ class Caller {
   /// properties or holds keys. It may have become the other of the two meanwhile. The caller needs
   /// only the right to write to it.
   Task<> create_typed_bucket(Bytes bucket, ObjectKind kind = ObjectKind::crdt) const;
+  /// Gives a bucket that holds keys under the default properties these properties as its own. This
+  /// changes no behaviour, so the caller needs no right.
+  Task<> record_used_bucket(Bytes bucket) const;
+  /// Whether the bucket has a key or an item. It needs no right.
+  Task<bool> holds_keys(Bytes bucket) const;
 
   ClientProof proof;
   /// R and W of the Redis port's requests; see Database::options().

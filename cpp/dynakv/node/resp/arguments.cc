@@ -40,8 +40,8 @@ CommandError arity_error(BytesView command) {
 
 CommandError needs_strong_error(const std::string& what) {
   return CommandError("ERR " + what +
-                      " needs a strong database; start the nodes with --resp-consistency strong, "
-                      "and use a database that has not been written to");
+                      " needs a strong database; use a database that has not been written to, on "
+                      "nodes with --resp-consistency strong (the default)");
 }
 
 std::string error_text(const RequestFailed& failed, BytesView group) {

@@ -85,7 +85,7 @@ struct NodeOptions {
   /// Otherwise it names itself as the master, and announces no change.
   bool resp_agrees_on_master = true;
   /// The first write to a Redis database creates it as a strong bucket instead of a `crdt` one.
-  bool creates_strong_databases = false;
+  bool creates_strong_databases = true;
   /// R and W of the Redis port's commands in `crdt` databases are a majority in one datacenter.
   bool resp_uses_local_quorum = false;
   /// The CPU time of one Lua script; see also Runtime::blocking_script_timeout(). Zero: no scripts.

@@ -67,7 +67,7 @@ class ExecutorRig {
   }
 
   CoreCluster cluster_;
-  const NodeOptions options_{.name = "n0"};
+  const NodeOptions options_{.name = "n0", .creates_strong_databases = false};
   DataService service_{options_, Random(1)};
   const Caller caller_{service_};
   Pacer pacer_{[] { return true; }};

@@ -92,7 +92,7 @@ class SlowPipeline : public ::testing::Test, FrontendHost, ConnectionProblems {
 
   dynakv::testing::CoreCluster cluster_{
       3, {}, {{"db0", {.kind = ObjectKind::crdt}}}, {}, &command_interpreter()};
-  const NodeOptions options_{.name = "n0"};
+  const NodeOptions options_{.name = "n0", .creates_strong_databases = false};
   DataService service_{options_, Random(1)};
   Server server_{.context = {options_, *this, *this, service_}};
   Pipeline pipeline_{{.server = server_, .caller = Caller(service_), .id = 1}, [] {}};

@@ -68,8 +68,11 @@ class BatchRunner {
     std::optional<ShortList<Bytes>> replies;
     if (database.kind() != DatabaseKind::eventual && !is_given_up_) {
       try {
-        replies = co_await run_program(database, part, errors);
-        if (!replies && database.kind() != DatabaseKind::eventual) co_return false;
+        const bool is_program = co_await takes_program(database, part);
+        if (is_program) {
+          replies = co_await run_program(database, part, errors);
+          if (!replies) co_return false;
+        }
       } catch (const RequestFailed& failed) {
         if (is_first_part_) throw;
         is_given_up_ = !has_written_ && !failed.in_doubt;
@@ -93,14 +96,23 @@ class BatchRunner {
     co_return true;
   }
 
-  /// Nothing after a conflict, or if the database has turned out to be no strong one.
-  Task<std::optional<ShortList<Bytes>>> run_program(const Database& database,
-                                                    std::span<QueuedCommand> part,
-                                                    std::vector<std::string>& errors) {
+  /// False if the database turns out to be no strong one.
+  Task<bool> takes_program(const Database& database, std::span<QueuedCommand> part) const {
     const auto writes = [](const QueuedCommand& each) { return each.command->has(kWrite); };
     if (database.kind() == DatabaseKind::uncreated)
       co_await database.settle(std::ranges::any_of(part, writes));
-    if (database.kind() == DatabaseKind::eventual) co_return std::nullopt;
+    // A program would not see the keys that the bucket has under the default policy.
+    if (database.kind() == DatabaseKind::uncreated) {
+      const bool holds_keys = co_await session_.caller.holds_keys(database.bucket());
+      if (holds_keys && database.kind() == DatabaseKind::uncreated) co_return false;
+    }
+    co_return database.kind() != DatabaseKind::eventual;
+  }
+
+  /// Nothing after a conflict.
+  Task<std::optional<ShortList<Bytes>>> run_program(const Database& database,
+                                                    std::span<QueuedCommand> part,
+                                                    std::vector<std::string>& errors) {
     std::vector<const QueuedCommand*> sent;
     for (std::size_t i = 0; i < part.size(); ++i) {
       if (!is_in_program(*part[i].command)) continue;

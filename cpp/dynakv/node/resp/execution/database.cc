@@ -43,6 +43,9 @@ bool Database::exists() const {
 }
 
 Task<> Database::settle(bool writes) const {
+  // Where `crdt` is the default policy, an eventual database needs no entry in the layout.
+  if (exists()) co_await caller_->record_used_bucket(bucket_);
+  if (kind() != DatabaseKind::uncreated) co_return;
   if (writes) co_return co_await caller_->create_typed_bucket(bucket_, ObjectKind::strong);
   // A majority of the partition's owners has seen any acknowledged write, and so its layout. They
   // refuse a read under an older one until this node has learned theirs.

@@ -49,7 +49,7 @@ class Database {
   /// False until the first write.
   bool exists() const;
   /// Creates it if the caller `writes`. Otherwise learns whether another node has created it.
-  /// REQUIRES: it is uncreated.
+  /// One that already holds `crdt` keys becomes eventual. REQUIRES: it is uncreated.
   Task<> settle(bool writes) const;
   void count_lookup(bool is_found) const;
 
