@@ -335,7 +335,7 @@ INTERNAL = frozenset(
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax
     kReadOnlyReplyBytesMax kReadAheadBytesMax kDirectReadBytesMax kHiddenPeriodsMax
-    kMarkedContextSizeMax kDeleteRoundsMax kModestyMax
+    kMarkedContextSizeMax kDeleteRoundsMax kModestyMax kCatchUpTimeMax
     """.split()  # noqa: SIM905
 )
 

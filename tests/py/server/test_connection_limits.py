@@ -29,7 +29,9 @@ def ping(connection):
 @pytest.fixture
 def server():
     """Yield a node in a process of its own, and the ID of that process."""
-    with dynakv.LocalCluster(1, mode="process", resp=True, http_api=True) as cluster:
+    with dynakv.LocalCluster(
+        1, mode="process", resp=True, resp_consistency="eventual", http_api=True
+    ) as cluster:
         with connect(cluster.resp_addresses[0]) as connection:
             connection.sendall(b"INFO server\r\nQUIT\r\n")
             text = connection.makefile().read()

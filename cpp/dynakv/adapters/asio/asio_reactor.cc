@@ -31,19 +31,22 @@ AsioReactor::AsioReactor(TurnOptions options, ReactorHandler& handler)
 
 AsioReactor::~AsioReactor() = default;
 
-void AsioReactor::run_turn() {
+bool AsioReactor::run_turn() {
   Parts& parts = *parts_;
   ++parts.counters.turns;
   parts.turn_bytes = 0;
   if (parts.io.run_one_for(kLookAtDescriptors) == 0) {
     check_descriptors(parts.io);
-    return parts.descriptors.enforce();
+    parts.descriptors.enforce();
+    return true;
   }
-  for (std::size_t count = 1; count < parts.options.event_count_max; ++count) {
+  bool has_drained = false;
+  for (std::size_t count = 1; count < parts.options.event_count_max && !has_drained; ++count) {
     if (parts.turn_bytes >= parts.options.bytes_max || !parts.handler.takes_more()) break;
-    if (parts.io.poll_one() == 0) break;
+    has_drained = parts.io.poll_one() == 0;
   }
   parts.descriptors.enforce();
+  return has_drained;
 }
 
 void AsioReactor::set_alarm(Instant at, Instant now) {

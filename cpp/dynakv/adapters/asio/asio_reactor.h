@@ -51,7 +51,8 @@ class AsioReactor {
   AsioReactor& operator=(const AsioReactor&) = delete;
 
   /// Waits a second at most, then handles what is ready. Throws when its descriptors were closed.
-  void run_turn();
+  /// False if the turn has ended before all ready events were handled.
+  bool run_turn();
   /// Ends a turn's wait at `at`, or earlier; Instant::far_future() = none. In the time of
   /// system_now().
   void set_alarm(Instant at, Instant now);

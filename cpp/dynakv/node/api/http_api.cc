@@ -138,6 +138,10 @@ Task<HttpAnswer> run_route(const ApiRoute& route, api::RoutedCall& call) {
     refused = check_write_fields(request, support);
   }
   if (refused) co_return problem_of_field(*refused);
+  if (call.is_abandoned()) {
+    throw RequestFailed(ErrorCode::timeout,
+                        "the request has waited while the node was stalled; nothing was written");
+  }
   HttpAnswer answer = co_await route.handler(call);
   if (request.is_read()) refused = evaluate_read_conditions(request, answer);
   if (refused) co_return problem_of_field(*refused);
@@ -173,13 +177,20 @@ Task<HttpAnswer> route_request(const Caller& caller, HttpRequest& request, api::
 
 }  // namespace
 
-void HttpApi::add(ConnectionId connection, HttpRequest request, ClientProof proof) {
+void HttpApi::add(ConnectionId connection, HttpRequest request, ClientProof proof,
+                  std::optional<Instant> stalled_since) {
   const std::size_t bytes = kExchangeOverhead + request.bytes();
   held_bytes_ += bytes;
   exchanges_.push_back(
       {{connection}, std::move(request), Caller(service_, std::move(proof)), bytes});
   queued_.push_back(std::prev(exchanges_.end()));
   by_connection_[connection] = queued_.back();
+  if (stalled_since) queued_.back()->presence.note_stall(*stalled_since);
+}
+
+void HttpApi::note_stall(const Stall& stall) {
+  for (Exchange& exchange : exchanges_) exchange.presence.note_stall(stall.began);
+  held_until_ = stall.held_until;
 }
 
 void HttpApi::note_left(ConnectionId connection, api::ClientState state) {
@@ -212,7 +223,7 @@ std::optional<HttpApi::Response> HttpApi::next_response() {
     if (exchange != by_connection_.end()) exchange->second->presence.leave(service_, state);
   }
   share_.resume_paused();
-  for (; !queued_.empty() && share_.has_time(); queued_.pop_front()) {
+  for (; can_start() && share_.has_time(); queued_.pop_front()) {
     share_.spend(queued_.front()->bytes);
     queued_.front()->task = run(queued_.front());
     queued_.front()->task.start();

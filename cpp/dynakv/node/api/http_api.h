@@ -19,6 +19,7 @@
 #include "dynakv/node/api/problem.h"
 #include "dynakv/node/api/work_share.h"
 #include "dynakv/node/frontend/caller.h"
+#include "dynakv/node/frontend/stall_watch.h"
 
 namespace dynakv {
 
@@ -42,12 +43,15 @@ class HttpApi {
   bool has_capacity_for(const HttpRequest& request) const {
     return held_bytes() < share_.budget() * (request.body.empty() ? 2 : 1);
   }
-  /// Queues a request of an authenticated caller.
-  void add(ConnectionId connection, HttpRequest request, ClientProof proof);
+  /// Queues a request of an authenticated caller. `stalled_since`: see Presence::note_stall().
+  void add(ConnectionId connection, HttpRequest request, ClientProof proof,
+           std::optional<Instant> stalled_since = std::nullopt);
   /// Queues the response to one that is not served.
   void add_refused(ConnectionId connection, HttpAnswer answer);
   /// Tells the connection's request in flight, if it has one.
   void note_left(ConnectionId connection, api::ClientState state);
+  /// See Frontend::note_stall().
+  void note_stall(const Stall& stall);
   /// Starts the queued requests, and returns a response if any is ready. See Frontend::serve().
   std::optional<Response> next_response();
 
@@ -55,8 +59,9 @@ class HttpApi {
   void begin_turn() { share_.begin_turn(); }
   /// next_response() has something to do without further input.
   bool has_work() const {
-    return !queued_.empty() || !finished_.empty() || !departures_.empty() || share_.has_paused();
+    return can_start() || !finished_.empty() || !departures_.empty() || share_.has_paused();
   }
+  Instant next_timer() const { return queued_.empty() ? Instant::far_future() : held_until_; }
 
   /// The requests in flight, and what was read or built for them.
   std::size_t held_bytes() const { return held_bytes_ + share_.held_bytes(); }
@@ -75,6 +80,7 @@ class HttpApi {
   };
   using Exchanges = std::list<Exchange>;
 
+  bool can_start() const { return !queued_.empty() && service_.now().steady >= held_until_; }
   Task<> run(Exchanges::iterator exchange);
 
   DataService& service_;
@@ -85,6 +91,8 @@ class HttpApi {
   /// The last request of each connection, until its response.
   std::map<ConnectionId, Exchanges::iterator> by_connection_;
   std::vector<std::pair<ConnectionId, api::ClientState>> departures_;
+  /// No request starts before this time.
+  Instant held_until_;
   std::size_t held_bytes_ = 0;
   std::uint64_t request_count_ = 0;
   std::uint64_t error_count_ = 0;

@@ -309,7 +309,8 @@ Task<HttpAnswer> run_batch(RoutedCall& call) {
   BatchResults results(call.share);
   WorkShare::Charge unencoded = call.share.charge_work();
   std::size_t done = 0;
-  while (done < operations.size() && !results.is_full() && call.time_left() >= kLeastTimeLeft) {
+  while (done < operations.size() && !results.is_full() && call.time_left() >= kLeastTimeLeft &&
+         !call.is_abandoned()) {
     const auto window =
         std::span(operations).subspan(done, window_of(std::span(names).subspan(done)));
     for (AnyOperation& operation : window) limit_timeout(operation, call.time_left());

@@ -4,7 +4,9 @@
 
 namespace dynakv::api {
 
-bool is_late(const RoutedCall& call) { return call.time_left() < kServiceTimeout * 3; }
+bool is_late(const RoutedCall& call) {
+  return call.time_left() < kServiceTimeout * 3 || call.is_abandoned();
+}
 
 bool is_page_link(BytesView text) {
   const std::size_t mark = text.find('?', text.find("/v1/buckets"));

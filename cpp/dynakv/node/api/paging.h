@@ -10,7 +10,7 @@ namespace dynakv::api {
 /// Of one response. Beyond them, a page is returned short, and `next` continues it.
 inline constexpr int kRequestsPerPageMax = 64;
 
-/// Starting further requests for a page would risk the connection's timeout.
+/// Starting further requests for a page would risk the connection's timeout, or it is abandoned.
 bool is_late(const RoutedCall& call);
 
 bool is_page_link(BytesView text);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "dynakv/node/frontend/data_service.h"
 
@@ -18,6 +19,13 @@ enum class ClientState : std::uint8_t {
 class Presence {
  public:
   ClientState state() const { return state_; }
+
+  /// The request may have waited through a stall of the node that began then.
+  void note_stall(Instant began) { stalled_since_ = stalled_since_.value_or(began); }
+  /// After a stall: the client has left, or its timeout may have passed.
+  bool may_have_given_up(Instant now, Duration timeout) const {
+    return stalled_since_ && (state_ != ClientState::present || now - *stalled_since_ >= timeout);
+  }
 
   /// Withdraws the write in flight, if there is one.
   void leave(DataService& service, ClientState state) {
@@ -41,6 +49,7 @@ class Presence {
   ClientState state_ = ClientState::present;
   std::uint64_t waiter_ = 0;
   bool waits_ = false;
+  std::optional<Instant> stalled_since_;
 };
 
 }  // namespace dynakv::api

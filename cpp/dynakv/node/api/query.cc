@@ -88,17 +88,21 @@ std::uint32_t Query::page_size() const {
   return static_cast<std::uint32_t>(size);
 }
 
+std::optional<Duration> Query::timeout() const {
+  const auto given = number("timeout");
+  if (!given) return std::nullopt;
+  if (!(*given >= 0.001 && *given <= kTimeoutSecondsMax)) {
+    refuse("timeout must be from 0.001 to " + std::to_string(kTimeoutSecondsMax) + " seconds");
+  }
+  return microseconds(static_cast<std::int64_t>(*given * 1e6));
+}
+
 OperationOptions Query::options(const char* quorum) const {
   OperationOptions options;
   if (const auto text = find(quorum)) options.quorum = quorum_from(*text, quorum);
   if (const auto text = find("r")) options.prior_quorum = quorum_from(*text, "r");
   if (find("sloppy")) options.mode = flag("sloppy") ? QuorumMode::sloppy : QuorumMode::strict;
-  if (const auto timeout = number("timeout")) {
-    if (!(*timeout >= 0.001 && *timeout <= kTimeoutSecondsMax)) {
-      refuse("timeout must be from 0.001 to " + std::to_string(kTimeoutSecondsMax) + " seconds");
-    }
-    options.timeout = microseconds(static_cast<std::int64_t>(*timeout * 1e6));
-  }
+  if (const auto given = timeout()) options.timeout = *given;
   return options;
 }
 

@@ -26,6 +26,7 @@ class Query {
   std::optional<double> number(const char* name) const;
   /// `limit`.
   std::uint32_t page_size() const;
+  std::optional<Duration> timeout() const;
   /// `sloppy`, `timeout`, and the quorum with this name.
   OperationOptions options(const char* quorum) const;
   /// The same for a key that the client has named, whose sloppy read one owner may answer if it

@@ -31,6 +31,12 @@ struct RoutedCall {
   std::string resource;
 
   Duration time_left() const { return deadline - caller.service().now().steady; }
+  /// It must write nothing more, because that could replace what its client has written since.
+  bool is_abandoned() const {
+    return !request.is_read() &&
+           presence.may_have_given_up(caller.service().now().steady,
+                                      query.timeout().value_or(kServiceTimeout));
+  }
   bool is_in_strong_bucket() const {
     const auto layout = caller.service().layout();
     return !keyspace.empty() && layout && layout->properties_of(keyspace).is_strong();

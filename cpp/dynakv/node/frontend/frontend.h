@@ -11,6 +11,7 @@
 #include <string>
 
 #include "dynakv/node/frontend/platform.h"
+#include "dynakv/node/frontend/stall_watch.h"
 #include "dynakv/node/net/connection_problems.h"
 #include "dynakv/node/observe/node_status.h"
 #include "dynakv/node/observe/request_meter.h"
@@ -74,6 +75,9 @@ class Frontend {
   virtual void run_timers(Instant now) = 0;
   /// The node wakes by this time; Instant::far_future() if no timer is set.
   virtual Instant next_timer() const = 0;
+  /// Holds the input that is pending, and drops what its clients have abandoned. Called before
+  /// serve() in every turn in which the loop is catching up.
+  virtual void note_stall(const Stall& stall) = 0;
   /// See UploadTurns::note_spare_time().
   virtual void note_spare_time(Duration time) = 0;
   /// Bytes of unfinished requests and unsent responses.

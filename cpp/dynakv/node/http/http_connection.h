@@ -63,6 +63,10 @@ class HttpConnection {
   bool is_blocked() const { return state_ == State::blocked; }
   /// It has more input than a request's header, and cannot use it yet.
   bool is_ahead() const;
+  /// It has input that it has not served yet.
+  bool has_pending_input() const {
+    return state_ == State::reading_body || reader_.unread_bytes() > 0;
+  }
   /// It has answered a request that may have written, so its output must not be lost lightly.
   bool reports_write() const { return reports_write_; }
   std::size_t held_bytes() const { return reader_.held_bytes(); }

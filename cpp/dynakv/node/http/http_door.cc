@@ -59,9 +59,14 @@ void HttpDoor::drive(ConnectionId connection, const Input& input) {
   input_bytes_ += visitor.counted_bytes;
   deadlines_.set(connection, machine.deadline());
   if (machine.is_blocked()) blocked_.insert(connection);
+  if (!machine.has_pending_input()) visitor.stalled_since.reset();
   if (api_ || machine.is_blocked() || !machine.is_ahead()) {
     const bool awaits_turn = turns_.follow(now.steady, connection, machine.progress());
-    return transport_->set_reading_paused(connection, awaits_turn || machine.is_ahead());
+    // A close shows only behind all input.
+    const bool seeks_end =
+        api_ && now.steady < held_until_ && held_bytes() < api_->held_bytes_max / 2;
+    return transport_->set_reading_paused(connection,
+                                          !seeks_end && (awaits_turn || machine.is_ahead()));
   }
   transport_->close(connection);
   handle_closed(connection, "too much request data while a response was pending");
@@ -84,6 +89,17 @@ void HttpDoor::run_timers(Instant now) {
     transport_->finish(*connection);
     handle_closed(*connection, "its time is over");
   }
+}
+
+void HttpDoor::note_stall(const Stall& stall) {
+  held_until_ = stall.held_until;
+  std::vector<ConnectionId> pending;
+  for (auto& [connection, visitor] : visitors_) {
+    if (!visitor.machine.has_pending_input()) continue;
+    visitor.stalled_since = visitor.stalled_since.value_or(stall.began);
+    pending.push_back(connection);
+  }
+  for (const ConnectionId each : pending) drive(each, [](HttpConnection&, Now, Bytes&) {});
 }
 
 void HttpDoor::flush() {
@@ -131,7 +147,8 @@ HttpConnection::Handlers HttpDoor::handlers_for(ConnectionId connection) {
     // Until a response says otherwise; see note_response().
     transport_->set_authenticated(connection, true);
     if (!api_ && !request.is_read()) return read_only_refusal();
-    auto answer = pages_({connection, std::move(request), transport_->proven_peer(connection)});
+    auto answer = pages_({connection, std::move(request), transport_->proven_peer(connection),
+                          visitors_.at(connection).stalled_since});
     if (answer) note_response(connection, *answer);
     if (visitors_.at(connection).machine.has_ended_input()) departures_(connection, false);
     return answer;

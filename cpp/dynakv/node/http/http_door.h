@@ -21,6 +21,7 @@
 #include "dynakv/adapters/beast/beast_http.h"
 #include "dynakv/base/timer_queue.h"
 #include "dynakv/node/frontend/platform.h"
+#include "dynakv/node/frontend/stall_watch.h"
 #include "dynakv/node/http/http_connection.h"
 #include "dynakv/node/net/connection_problems.h"
 
@@ -35,6 +36,8 @@ struct HttpCall {
   HttpRequest request;
   /// Whom TLS has proven; nothing without TLS.
   std::optional<ProvenPeer> peer;
+  /// When the stall began through which the request may have waited.
+  std::optional<Instant> stalled_since;
 };
 
 /// What the data API needs of the port.
@@ -86,6 +89,8 @@ class HttpDoor final : private TransportHandler {
   /// Ends connections whose time is over.
   void run_timers(Instant now);
   Instant next_timer() const { return std::min(deadlines_.next(), turns_.next_look()); }
+  /// See Frontend::note_stall().
+  void note_stall(const Stall& stall);
   void note_spare_time(Duration time) { turns_.note_spare_time(time); }
   std::uint64_t uploads_delayed() const { return turns_.delayed_count(); }
   void flush();
@@ -109,6 +114,8 @@ class HttpDoor final : private TransportHandler {
     HttpConnection machine;
     /// Its part of `input_bytes_`.
     std::size_t counted_bytes = 0;
+    /// Of its pending input; see HttpCall.
+    std::optional<Instant> stalled_since;
   };
 
   using Input = std::function<void(HttpConnection& machine, Now now, Bytes& out)>;
@@ -129,6 +136,8 @@ class HttpDoor final : private TransportHandler {
   /// Their next request waits until more of their output is sent.
   std::set<ConnectionId> blocked_;
   std::size_t input_bytes_ = 0;
+  /// Of the last stall.
+  Instant held_until_;
   TimerQueue<ConnectionId> deadlines_;
   UploadTurns turns_{api_ ? api_->lacks_memory : nullptr};
   /// Last: its end may not call into what is gone already.

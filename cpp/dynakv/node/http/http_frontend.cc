@@ -60,7 +60,16 @@ void HttpFrontend::run_timers(Instant now) {
 }
 
 Instant HttpFrontend::next_timer() const {
-  return router_.has_work() ? context_.platform.now().steady : door_.next_timer();
+  if (router_.has_work()) return context_.platform.now().steady;
+  const HttpApi* api = router_.api();
+  return std::min(door_.next_timer(), api != nullptr ? api->next_timer() : Instant::far_future());
+}
+
+void HttpFrontend::note_stall(const Stall& stall) {
+  HttpApi* api = router_.api();
+  if (api == nullptr) return;
+  door_.note_stall(stall);
+  api->note_stall(stall);
 }
 
 std::size_t HttpFrontend::held_bytes() const {

@@ -21,6 +21,7 @@ class HttpFrontend final : public Frontend {
   void flush() override { door_.flush(); }
   void run_timers(Instant now) override;
   Instant next_timer() const override;
+  void note_stall(const Stall& stall) override;
   void note_spare_time(Duration time) override { door_.note_spare_time(time); }
   std::size_t held_bytes() const override;
   void add_to(std::map<std::string, std::uint64_t>& counters) const override;

@@ -76,7 +76,7 @@ std::optional<HttpAnswer> HttpRouter::route(HttpCall call) {
   if (refusal) {
     api_->add_refused(call.connection, std::move(*refusal));
   } else {
-    api_->add(call.connection, std::move(call.request), std::move(proof));
+    api_->add(call.connection, std::move(call.request), std::move(proof), call.stalled_since);
   }
   return std::nullopt;
 }

@@ -64,6 +64,10 @@ Instant Frontends::next_timer() const {
   return next;
 }
 
+void Frontends::note_stall(const Stall& stall) {
+  for (const Entry& entry : entries_) entry.frontend->note_stall(stall);
+}
+
 void Frontends::note_spare_time(Duration time) {
   for (const Entry& entry : entries_) entry.frontend->note_spare_time(time);
 }

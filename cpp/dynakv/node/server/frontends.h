@@ -27,6 +27,7 @@ class Frontends {
   void flush();
   void run_timers(Instant now);
   Instant next_timer() const;
+  void note_stall(const Stall& stall);
   void note_spare_time(Duration time);
   std::size_t held_bytes() const;
   void add_to(std::map<std::string, std::uint64_t>& counters) const;

@@ -77,6 +77,7 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::shared_ptr<DurableStore> sto
 Status NodeLoop::open(const StartEvidence& evidence, Random random) {
   protect_data();
   if (Status listening = listen(); !listening) return listening;
+  check_for_stall();  // clients can connect from here on, and the start may take long
   if (const Status valid = validate_advertised(address_); !valid) return valid;
   if (Status started = start_core(evidence, random); !started) return started;
   if (!options_.cluster_on_disk.is_nil()) {
@@ -212,8 +213,9 @@ void NodeLoop::wait_while_paused() {
 
 void NodeLoop::turn() {
   clock_.begin_wait();
-  reactor_.run_turn();
+  const bool has_drained = reactor_.run_turn();
   end_turn();
+  stalls_.end_turn(has_drained);
   const Duration idle = clock_.take_idle();
   runner_->note_idle(idle);
   if (idle == Duration{} || disk_->is_behind()) return;
@@ -264,7 +266,16 @@ void NodeLoop::run_timers() {
   if (service_ != nullptr) advance_service();
 }
 
+void NodeLoop::check_for_stall() {
+  if (!serves_data_) return;
+  const auto stall = stalls_.check(system_now().steady);
+  if (!stall) return;
+  clock_.expire();
+  frontends_.note_stall(*stall);
+}
+
 void NodeLoop::advance_service() {
+  check_for_stall();
   service_->begin_turn(link_now(), core());
   do {
     service_->advance();
@@ -367,7 +378,7 @@ void NodeLoop::note_request(const NodeId& from, Message& message) {
 
 void NodeLoop::arm_alarm() {
   Instant next = std::min({runner_->next_wake(), links_.next_timer(), frontends_.next_timer(),
-                           finder_->next_timer(), drained_by_});
+                           finder_->next_timer(), stalls_.next_timer(), drained_by_});
   if (service_ != nullptr) next = std::min(next, service_->next_timer());
   if (has_service_work()) next = link_now().steady;
   if (next != Instant::far_future()) reactor_.set_alarm(next, system_now().steady);

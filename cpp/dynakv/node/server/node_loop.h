@@ -129,6 +129,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   void wait_while_paused();
   void end_turn();
   void run_timers();
+  void check_for_stall();
   void finish_step();
   void release();
   /// A pause may begin within a turn, which then goes on to its end.
@@ -166,6 +167,7 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   bool paused_ = false;
   const bool serves_data_ = options_.http_api || !options_.resp.empty();
   TurnClock clock_;
+  StallWatch stalls_;
   Instant drained_by_ = Instant::far_future();
   /// When the front ends must leave the rest of their work to the next turn.
   Instant slice_end_;

@@ -162,7 +162,7 @@ bool Pipeline::resume_one() {
 }
 
 bool Pipeline::start_one() {
-  if (room_ == 0 || has_ended_) return false;
+  if (room_ == 0 || has_ended_ || is_delayed()) return false;
   // A command that runs alone may change how the next one is parsed.
   if (!running_.empty() &&
       (running_.back().keys.empty() || job_bytes_ + reply_bytes_ > kRunningBytesMax)) {

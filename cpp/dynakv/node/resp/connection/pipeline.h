@@ -54,6 +54,10 @@ class Pipeline {
   bool is_idle() const { return running_.empty(); }
   /// It takes no more commands: after QUIT, a protocol error or cancel().
   bool has_ended() const { return has_ended_; }
+  /// It has received a command, or part of one, that has not ended.
+  bool has_pending_input() const {
+    return !is_idle() || !next_.empty() || unread_bytes() > 0 || progress().bytes > 0;
+  }
   bool has_started_any() const { return has_started_any_; }
   bool is_delayed() const;
   std::size_t unread_bytes() const { return backlog_bytes_ + parser_.unread_bytes(); }

@@ -151,6 +151,16 @@ void RespFrontend::wake(ConnectionId connection) {
   }
 }
 
+void RespFrontend::note_stall(const Stall& stall) {
+  for (auto& [connection, client] : clients_) {
+    if (!client.pipeline.has_pending_input()) continue;
+    Instant& delayed_until = client.pipeline.session().delayed_until;
+    delayed_until = std::max(delayed_until, stall.held_until);
+    client.is_held = true;
+    wake(connection);
+  }
+}
+
 void RespFrontend::close_revoked_logins() {
   for (auto& [connection, client] : clients_) {
     if (!logins_.has_revoked(client.pipeline.session().caller.proof)) continue;
@@ -217,6 +227,19 @@ void RespFrontend::follow_login(ConnectionId connection, Client& client) {
   if (!is_established) login_deadlines_.set(connection, now_().steady + kLoginTimeout);
 }
 
+void RespFrontend::limit_input(ConnectionId connection, const Client& client, bool has_room) {
+  const resp::Pipeline& pipeline = client.pipeline;
+  const std::size_t budget = frontend_budget(server_.context.options);
+  // Client libraries write a whole pipeline before they read its first reply.
+  const std::size_t unread_bytes_max = has_room ? kUnreadInputBytesMax : budget / 4;
+  const bool awaits_turn =
+      turns_.follow(server_.context.service.now().steady, connection, pipeline.progress());
+  // A close shows only behind all input.
+  const bool seeks_end = client.is_held && held_bytes() < budget / 2;
+  transport_->set_reading_paused(
+      connection, !seeks_end && (awaits_turn || pipeline.unread_bytes() > unread_bytes_max));
+}
+
 void RespFrontend::advance(ConnectionId connection, Client& client) {
   resp::Pipeline& pipeline = client.pipeline;
   const NodeOptions& options = server_.context.options;
@@ -229,6 +252,8 @@ void RespFrontend::advance(ConnectionId connection, Client& client) {
     disconnect(connection, client);
   }
   if (pipeline.session().is_killed && !client.is_gone) disconnect(connection, client);
+  if (client.is_held && client.has_ended_input) disconnect(connection, client);
+  client.is_held = client.is_held && !client.is_gone && pipeline.is_delayed();
   if (is_stopping_ && !client.has_ended_input) pipeline.close();
   client.is_ready = false;
   if (client.has_ended_input || client.is_gone) pipeline.end_input();
@@ -242,13 +267,7 @@ void RespFrontend::advance(ConnectionId connection, Client& client) {
   held_bytes_ += client.counted_bytes;
   follow_login(connection, client);
   const bool has_room = transport_->output_bytes(connection) < output_bytes_max;
-  // Client libraries write a whole pipeline before they read its first reply.
-  const std::size_t unread_bytes_max =
-      has_room ? kUnreadInputBytesMax : frontend_budget(options) / 4;
-  const bool awaits_turn =
-      turns_.follow(server_.context.service.now().steady, connection, pipeline.progress());
-  transport_->set_reading_paused(connection,
-                                 awaits_turn || pipeline.unread_bytes() > unread_bytes_max);
+  limit_input(connection, client, has_room);
 
   const bool has_run_all = client.has_ended_input && has_room && !client.is_ready;
   const bool is_finished = pipeline.is_idle() && (pipeline.has_ended() || has_run_all);

@@ -3,7 +3,8 @@
 // Invariant 1: a connection runs no command while half of `output_bytes_max` waits for it, and
 // is read only a bounded distance ahead of its commands. Invariant 2: when all connections hold
 // more than frontend_budget(), the largest are closed. Invariant 3: commands that were received
-// completely still run after the client has closed the connection, as in Redis.
+// completely still run after the client has closed the connection, as in Redis, unless they have
+// waited through a stall (node/frontend/stall_watch.h).
 //
 // Threads: the node's.
 #pragma once
@@ -33,6 +34,7 @@ class RespFrontend final : public Frontend, private TransportHandler {
   void flush() override;
   void run_timers(Instant now) override;
   Instant next_timer() const override;
+  void note_stall(const Stall& stall) override;
   void note_spare_time(Duration time) override { turns_.note_spare_time(time); }
   std::size_t held_bytes() const override { return held_bytes_ + transport_->output_bytes(); }
   void add_to(std::map<std::string, std::uint64_t>& counters) const override;
@@ -57,6 +59,8 @@ class RespFrontend final : public Frontend, private TransportHandler {
     bool has_ended_input = false;
     /// The socket is closed, so replies are discarded.
     bool is_gone = false;
+    /// Its input has waited through a stall, and is dropped if it ends before the delay does.
+    bool is_held = false;
   };
 
   void handle_open(ConnectionId connection, bool dialled) override;
@@ -72,6 +76,8 @@ class RespFrontend final : public Frontend, private TransportHandler {
   void advance(ConnectionId connection, Client& client);
   /// Keeps the login deadline and the transport informed; RESET logs a client out.
   void follow_login(ConnectionId connection, Client& client);
+  /// Pauses or resumes reading.
+  void limit_input(ConnectionId connection, const Client& client, bool has_room);
   void disconnect(ConnectionId connection, Client& client);
   void close_revoked_logins();
   void shed(const resp::Failover::Shedding& shedding);

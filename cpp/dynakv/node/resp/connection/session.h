@@ -137,7 +137,7 @@ struct Session {
   /// It has run a blocking command; see worker_hosts.h.
   bool is_worker = false;
   int failed_login_count = 0;
-  /// After a failed login, no command continues before this time.
+  /// After a failed login or a stall of the node, no command runs before this time.
   Instant delayed_until;
   int database = 0;
   Bytes name;
