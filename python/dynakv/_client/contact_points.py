@@ -49,8 +49,7 @@ def parse_contact_points(
     if any(mark in str(point) for point in contact_points for mark in "@?/"):
         raise ConfigError(
             'a contact point must be "host:port", without a path; credentials and options belong '
-            "in a single URL, "
-            'such as "dynakv://USER:PASSWORD@HOST1,HOST2?timeout=2"'
+            'in a single URL, such as "dynakv://USER:PASSWORD@HOST1,HOST2?timeout=2"'
         )
     addresses = []
     for point in contact_points:

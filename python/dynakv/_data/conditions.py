@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-from dynakv._common.exceptions import (
-    ArgumentTypeError,
-    ConfigError,
-)
+from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._core import Context
 
 PLAIN, OVERWRITE, IF_ABSENT, IF_CONTEXT = range(4)  # see protocol/messages/client/write_kind.h

@@ -8,13 +8,8 @@ from dataclasses import dataclass, field
 from typing import NoReturn
 
 from dynakv import _core
-from dynakv._common.exceptions import (
-    ArgumentTypeError,
-    DynakvError,
-)
-from dynakv._common.options import (
-    time_left,
-)
+from dynakv._common.exceptions import ArgumentTypeError, DynakvError
+from dynakv._common.options import time_left
 from dynakv._common.sources import REAL, Sources
 from dynakv._data import waiting
 from dynakv._data.flows import Flow

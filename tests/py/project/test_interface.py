@@ -12,7 +12,13 @@ from tests.releases import FOLDER, INTERFACE_FILE, interface, python_interface
 
 # The differences from the snapshot. The changelog has the upgrade step of each that can break a
 # program.
-CHANGED = {"dynakv.class_codec: lost keep_unknown_fields=False"}
+CHANGED = {
+    "command dynakv up: lost --resp-consistency='eventual'",
+    "dynakv.NodeConfig: lost r=2",
+    "dynakv.NodeConfig: lost resp_consistency='eventual'",
+    "dynakv.NodeConfig: lost w=2",
+    "dynakv.class_codec: lost keep_unknown_fields=False",
+}
 
 
 def test_the_interface_of_the_last_release_is_kept():
