@@ -10,6 +10,7 @@ inline void ask_plainly(PlanLimits& limits) {
   limits.more_buckets_percent = 0;
   limits.chosen_contexts_percent = 0;
   limits.lifetimes_percent = 0;
+  limits.confirming_gets_percent = 0;
   limits.hours_off_percent = 0;
   limits.layout_changes_percent = 0;
   limits.slot_moves_percent = 0;

@@ -615,11 +615,11 @@ void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetRepl
     pending.has_read_sloppily = !reply.is_strict;
     return resume_write(now, pending, read->context, out);
   }
-  if (pending.try_confirm_absence(reply)) return attempt(now, pending, out);
   const auto verdict = sessions_.check_read(pending, reply);
   if (!verdict) return finish(pending, refused(verdict.error()), out);
   switch (*verdict) {
     case SessionGuarantees::ReadVerdict::accepted:
+      if (pending.try_confirm_absence(reply)) return attempt(now, pending, out);
       return finish(pending, std::move(reply), out);
     case SessionGuarantees::ReadVerdict::overtaken:
       pending.excuse_attempt();

@@ -199,6 +199,7 @@ void PendingOperation::enforce_context(const ClusterView& view) {
 bool PendingOperation::try_confirm_absence(const GetReply& reply) {
   auto& get = std::get<GetOperation>(what);
   if (reply.is_strict || !get.options.confirms_absence || doubts_absence) return false;
+  if (canary(Canary::absence_is_not_confirmed)) return false;
   DYNAKV_CHECK(get.operation.empty());
   // The coordinator has removed the expired values.
   if (!reply.object.empty() && shows_value(reply.object, WallTime{}).value_or(true)) return false;

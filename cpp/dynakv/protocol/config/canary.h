@@ -47,6 +47,7 @@ namespace dynakv {
   X(failure_called_definite,    "B35: a failed write says not applied although it was stored")    \
   X(session_goes_back,          "I12: a read behind its flow is not noticed")                     \
   X(fallback_not_found_counts,  "B34: fallbacks without the key meet R by themselves")            \
+  X(absence_is_not_confirmed,   "I9: a sloppy absence is reported without its confirmation")      \
   X(blocking_repair_skipped,    "I11: a blocking read repair does not wait for its owners")       \
   X(hint_actor_outlives_loss,   "DESIGN 4: a hint record's actor goes on after a lost past")      \
   X(hint_actor_outlives_record, "DESIGN 4: a new hint record takes the actor of an old one up")   \

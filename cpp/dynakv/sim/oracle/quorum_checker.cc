@@ -107,6 +107,8 @@ struct Answered {
   QuorumSize r;
   const GetReply& reply;
   std::set<NodeId> owners;
+  /// The reply claims this, or reports an absence that must be confirmed.
+  bool needs_owners = false;
 };
 
 /// Whether the reply names enough nodes of every group.
@@ -123,7 +125,8 @@ bool is_enough(const Answered& answered, const BucketProperties& bucket,
         std::count_if(group.owners.begin(), group.owners.end(),
                       [&](const NodeId& owner) { return answered.owners.contains(owner); }));
     // A stale session asks more than R nodes, and reports fewer than those as not strict.
-    return owners + fallbacks >= group.required && (!reply.is_strict || owners >= group.required);
+    return owners + fallbacks >= group.required &&
+           (!answered.needs_owners || owners >= group.required);
   });
 }
 
@@ -163,9 +166,13 @@ class QuorumChecker final : public Checker {
   }
 
   // R distinct owners answered, or fallbacks where those may count.
-  void on_read(const Started& started, const GetReply& reply, const Object&) override {
-    const Answered answered{
-        started.key, started.planned.quorum, reply, {reply.answered.begin(), reply.answered.end()}};
+  void on_read(const Started& started, const GetReply& reply, const Object& found) override {
+    const bool is_confirmed = started.planned.confirms_absence && found.live_count() == 0;
+    const Answered answered{started.key,
+                            started.planned.quorum,
+                            reply,
+                            {reply.answered.begin(), reply.answered.end()},
+                            reply.is_strict || is_confirmed};
     const bool is_right =
         answered.owners.size() == reply.answered.size() &&
         was_ever_true([&](const Simulation::Placement& at) { return is_true_of(answered, at); }) &&
@@ -175,7 +182,8 @@ class QuorumChecker final : public Checker {
                        " at R=" + cluster().size_of(started).text() + " was answered by " +
                        std::to_string(reply.answered.size()) + " owners and " +
                        std::to_string(reply.fallbacks.size()) + " fallbacks" +
-                       (reply.is_strict ? ", and called strict" : ""));
+                       (reply.is_strict ? ", and called strict" : "") +
+                       (is_confirmed ? ", and found nothing" : ""));
     }
   }
 

@@ -138,6 +138,13 @@ void draw_chosen_contexts(Plan& plan, const PlanLimits& limits, Random random) {
   }
 }
 
+void draw_confirming_gets(Plan& plan, const PlanLimits& limits, Random random) {
+  for (PlannedOperation& operation : plan.operations) {
+    if (operation.kind != PlannedKind::get) continue;
+    operation.confirms_absence = random.chance(limits.confirming_gets_percent, 100);
+  }
+}
+
 /// Some lifetimes end within the run, and some long after it.
 void draw_lifetimes(Plan& plan, const PlanLimits& limits, Random random) {
   if (!random.chance(limits.lifetimes_percent, 100)) return;
@@ -420,6 +427,7 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   draw_hot_key(plan, random.stream("hot key"));
   draw_chosen_contexts(plan, limits, random.stream("chosen contexts"));
   draw_lifetimes(plan, limits, random.stream("lifetimes"));
+  draw_confirming_gets(plan, limits, random.stream("confirming gets"));
   draw_datacenters(plan, limits, random.stream("datacenters"));
   draw_buckets(plan, limits, random.stream("buckets"));
   draw_all_faults(plan, limits, random);

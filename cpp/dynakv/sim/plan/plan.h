@@ -51,6 +51,8 @@ struct PlannedOperation {
   Duration timeout;
   /// Of a put. Zero = for ever.
   Duration ttl;
+  /// Of a get; see OperationOptions::confirms_absence.
+  bool confirms_absence = false;
 };
 
 enum class FaultKind : std::uint8_t {
@@ -280,6 +282,8 @@ struct PlanLimits {
   std::uint32_t chosen_contexts_percent = 30;
   /// Of all plans: in how many do some values have a lifetime. 0: as recorded seeds.
   std::uint32_t lifetimes_percent = 25;
+  /// Of all gets: how many need R owners to report an absence. 0: as recorded seeds.
+  std::uint32_t confirming_gets_percent = 30;
   /// Of the clocks that are set wrong: how many by hours. 0: as recorded seeds.
   std::uint32_t hours_off_percent = 30;
   /// Of all plans: in how many do owners not compare what they hold, so that hints and reads must

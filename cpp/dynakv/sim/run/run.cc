@@ -292,6 +292,7 @@ void Run::perform(const PlannedOperation& planned) {
   options.timeout = operation.timeout;
   options.flow = flow;
   options.accepts_one_owner = true;
+  options.confirms_absence = operation.confirms_absence;
   if (is_reading_at_end_) options.read_repair = ReadRepair::background;
   SimOperation what;
   if (operation.kind == PlannedKind::get) {

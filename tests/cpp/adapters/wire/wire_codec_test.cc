@@ -9,10 +9,14 @@
 
 #include "dynakv/adapters/wire/wire_sampler.h"
 #include "dynakv/base/hash.h"
+#include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/get_reply.h"
 #include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/item_range_messages.h"
 #include "dynakv/protocol/messages/client/multi_get_messages.h"
 #include "dynakv/protocol/messages/client/scan_messages.h"
 #include "dynakv/protocol/messages/client/watch_messages.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/messages/membership/gossip_messages.h"
 #include "dynakv/protocol/messages/membership/hello_messages.h"
@@ -111,7 +115,7 @@ TEST(WireCodec, TheFrameIsTheOneOfItsGrammar) {
   const Bytes frame =
       encoded({RequestId{0x0102030405060708}, ReplicaPutReply{0x11, {0x22, 0x33, 0x44}}});
   EXPECT_EQ(to_hex(frame).substr(0, 40),
-            "444b56310d23000008070605040302012000"
+            "444b56310e23000008070605040302012000"
             "0000");
   EXPECT_EQ(to_hex(BytesView(frame).substr(kFrameHeaderBytes)),
             "1100000000000000220000000000000033000000000000004400000000000000");
@@ -222,6 +226,26 @@ TEST(WireCodec, TheLastReleaseGetsWhatItKnows) {
   EXPECT_EQ(first_version_of(WriteRequest{.kind = WriteKind::execute}), 9);
   EXPECT_EQ(first_version_of(WatchRequest{}), 10);
   EXPECT_EQ(first_version_of(WatchNotice{}), 10);
+}
+
+TEST(WireCodec, OnlyAPeerThatKnowsTheClusterTimeIsSentIt) {
+  const auto check = []<typename Reply>(Reply reply) {
+    reply.time_ms = 1'700'000'000'000;
+    for (const int version : {kClusterTimeSince - 1, int{kClusterTimeSince}}) {
+      Bytes frame;
+      ASSERT_TRUE(encode_message({RequestId{1}, reply}, frame, kMessageBytesMax,
+                                 static_cast<std::uint8_t>(version)));
+      const auto read = decode(frame);
+      ASSERT_TRUE(read.has_value() && read->has_value());
+      EXPECT_EQ(get_as<Reply>((*read)->body).time_ms,
+                version == kClusterTimeSince ? reply.time_ms : 0);
+    }
+  };
+  check(GetReply{});
+  check(WriteReply{});
+  check(ItemRangeReply{});
+  check(LayoutReply{});
+  check(ErrorReply{.error = {ErrorCode::condition_failed, "changed"}});
 }
 
 TEST(WireCodec, I23AMessageHasABoundedNumberOfGets) {

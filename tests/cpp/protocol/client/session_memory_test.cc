@@ -28,6 +28,7 @@ SeenVersion random_context(Random& random) {
     if (random.chance(1, 2)) live.insert(dot);
   }
   seen.live.assign(live.begin(), live.end());
+  seen.is_written = !live.empty() && random.chance(1, 2);
   return seen;
 }
 
