@@ -28,7 +28,7 @@ R = TypeVar("R")
 class Flow:
     """One flow's number; what is remembered under it goes when this object goes."""
 
-    __slots__ = ("__weakref__", "_forget", "is_implicit", "number")
+    __slots__ = ("__weakref__", "_forget", "is_implicit", "number", "unnoted")
 
     def __init__(
         self, forget: Callable[[int], None], number: int, *, is_implicit: bool = False
@@ -36,6 +36,8 @@ class Flow:
         self.is_implicit = is_implicit
         self.number = number  # 0 means: no flow
         self._forget = forget
+        # The keyspaces that it has read before they had a handle that keeps unknown fields.
+        self.unnoted: set[bytes] = set()
 
     def __call__(self) -> Flow:
         """Return itself: a handle that always has this flow asks it which one is current."""

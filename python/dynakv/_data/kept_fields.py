@@ -41,7 +41,8 @@ def kept_fields(
         return kept
     token = None if context is None else bytes(context)
     olds = {key: memory.find(token or bucket._session_key(flow, key)) for key, _ in items}
-    unknown = [key for key, raws in olds.items() if raws is None]
+    has_gaps = token is None and bucket._name in flow.unnoted
+    unknown = [key for key, raws in olds.items() if raws is None or (has_gaps and not raws)]
     if unknown:
         found = yield from bucket._peek_many(unknown, options, next_tag)
         for key, outcome in zip(unknown, found, strict=True):

@@ -180,9 +180,16 @@ class BucketBase(Generic[V]):
         return key
 
     def _start_get(self, keys: Sequence[bytes], options: RequestOptions, tag: int) -> _core.Batch:
+        flow = self._reading_flow(self._flow())
         return self._connection.native.get(
-            self._name, keys, options.read_choices, self._time(options), self._flow().number, tag
+            self._name, keys, options.read_choices, self._time(options), flow, tag
         )
+
+    def _reading_flow(self, flow: Flow) -> int:
+        """Return the number of a flow that is about to see values; see `Flow.unnoted`."""
+        if flow.number and self._name not in self._connection.record_keyspaces:
+            flow.unnoted.add(self._name)
+        return flow.number
 
     def _start_peek(
         self,
@@ -217,7 +224,7 @@ class BucketBase(Generic[V]):
         if flow.number:
             results = [each for each in outcomes if isinstance(each, GetResult)]
             replies = cast("list[_core.Got]", [each._got for each in results])
-            self._connection.native.remember(flow.number, replies)
+            self._connection.native.remember(self._reading_flow(flow), replies)
             for each in results if self._has_records else ():
                 self._note_read(each, flow)
 

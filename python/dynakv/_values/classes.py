@@ -5,6 +5,7 @@ A program that has such a class has imported its library, so this module never n
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import functools
 from collections.abc import Callable, Sequence
@@ -19,7 +20,7 @@ from dynakv._values.class_kind import ClassKind, is_type, kind_of
 from dynakv._values.codecs import Codec, json_codec, json_member, lenient_json
 from dynakv._values.read_back import first_difference
 from dynakv._values.rewrite import Rewrite, unknown_fields
-from dynakv._values.siblings import Sibling, write_order
+from dynakv._values.siblings import NOT_DECODED, Sibling, write_order
 
 V = TypeVar("V")
 V_co = TypeVar("V_co", covariant=True)
@@ -138,7 +139,9 @@ def for_update(codec: Codec[V], siblings: Sequence[Sibling[V]], old: object) -> 
     functions = _functions_of(codec)
     if functions is None or not siblings:
         return codec
-    siblings = [each for each in siblings if each._value is old] or siblings
+    if len(siblings) > 1:
+        siblings = [functions.as_stored(each) for each in siblings]
+        siblings = [each for each in siblings if each._value is old] or siblings
     if len(siblings) == 1 and functions.would_write(siblings[0]):
         return dataclasses.replace(codec, encode=functions.encode)
     newest_first = sorted(siblings, key=write_order, reverse=True)
@@ -166,8 +169,8 @@ def _without_place(names: list[str]) -> str:
     return (
         f"the stored value has fields that the class lacks, and their place in the new value is "
         f"unclear: {shown}{more}; nothing was written; remove items of a list and add others in "
-        "separate writes, change an item in place within update(), or drop the fields with "
-        "class_codec(cls, keep_unknown_fields=False)"
+        "separate writes, change or move the same objects within update(), or drop the fields "
+        "with class_codec(cls, keep_unknown_fields=False)"
     )
 
 
@@ -233,6 +236,15 @@ class _ClassJson:
             if converter.dump(value) != raw:
                 return stored.read(converter, value, raw)
         return None
+
+    def as_stored(self, sibling: Sibling[Any]) -> Sibling[Any]:
+        """Return the sibling, or a fresh copy of it if a resolver has changed its value."""
+        converter, fresh = self.kind.converter, copy.copy(sibling)
+        fresh._value = NOT_DECODED
+        with suppress(ValueError, *_MISFITS):
+            if converter.dump(sibling.value) == converter.dump(fresh.value):
+                return sibling
+        return fresh
 
     def would_write(self, sibling: Sibling[Any]) -> bool:
         """Whether a put of the sibling's value would store exactly the sibling's bytes."""

@@ -1,4 +1,4 @@
-"""Recognises the items of a list that an update has changed.
+"""Recognises the items of a list that a write has changed.
 
 A wrong guess would give one record the unknown fields of another, so a doubtful item counts as new.
 """
@@ -19,20 +19,58 @@ _Mark = tuple[str, bytes]
 
 def origins_of_items(
     converter: Converter, lists: Sequence[Stored], new: list[Any], same: list[Stored | None]
+) -> list[list[Stored]]:
+    """Return the old items that each new one continues, at most one from each sibling's list.
+
+    `same` has those that are the same object.
+    """
+    paired = [it.parts for it in lists if isinstance(it.data, list) and not it.is_unpaired]
+    columns = [_origins_in(converter, list((it or {}).values()), new, same) for it in paired]
+    origins = []
+    for at, item in enumerate(new):
+        olds = [old for column in columns if (old := column[at]) and old is not same[at]]
+        if (known := same[at]) is not None:
+            origins.append([known, *(old for old in olds if old.written == known.written)])
+        else:
+            origins.append([old for old in olds if old.written == item] or olds)
+    return origins
+
+
+def _origins_in(
+    converter: Converter, olds: list[Stored], new: list[Any], same: list[Stored | None]
 ) -> list[Stored | None]:
-    """Return the old item that each new one continues, given those that are the same object."""
-    found, taken = list(same), set(same)
-    paired = (it.parts for it in lists if isinstance(it.data, list) and not it.is_unpaired)
-    left = [old for parts in paired for old in (parts or {}).values() if old not in taken]
+    own, taken = set(olds), set(same)
+    found = [old if old in own else None for old in same]
+    left = [old for old in olds if old not in taken]
     equal: dict[object, list[Stored]] = defaultdict(list)
     for old in reversed(left):
         equal[_form(old.path[0], old.written)].append(old)
-    for index, item in enumerate(new):
-        if found[index] is None and (olds := equal.get(_form(index, item))):
-            found[index] = olds.pop()
+    for at, item in enumerate(new):
+        if found[at] is None and (candidates := equal.get(_form(at, item))):
+            found[at] = candidates.pop()
     taken = set(found)
-    records = _Records(converter, [old for old in left if old not in taken])
-    return [old or records.take(item) for old, item in zip(found, new, strict=True)]
+    if rest := [old for old in left if old not in taken]:
+        unmatched = {at: item for at, item in enumerate(new) if found[at] is None}
+        for at, old in _Records(converter, rest).match(unmatched).items():
+            found[at] = old
+        twins = _confused_twins(left, found)
+        return [None if old in twins else old for old in found]
+    return found
+
+
+def _confused_twins(olds: list[Stored], found: list[Stored | None]) -> set[Stored]:
+    """Return the items that differ only in unknown fields, unless all are found in their order."""
+    groups: dict[bytes, list[Stored]] = defaultdict(list)
+    for old in olds:
+        groups[documents.write(old.written)].append(old)
+    places = {old: at for at, old in enumerate(found)}
+    twins: set[Stored] = set()
+    for first, *others in groups.values():
+        order = [places.get(old, -1) for old in (first, *others)]
+        is_clear = -1 not in order and order == sorted(order)
+        if not is_clear and any(old.foreign() != first.foreign() for old in others):
+            twins.update((first, *others))
+    return twins
 
 
 def _form(index: object, item: Any) -> object:
@@ -53,16 +91,24 @@ class _Records:
         marks = [(mark, old) for old in olds for mark in _marks(old.written)]
         counts = Counter(mark for mark, _ in marks)
         self._by_mark = {mark: old for mark, old in marks if counts[mark] == 1}
-        self._left = set(olds)
 
-    def take(self, item: Any) -> Stored | None:
-        if not self._left:
-            return None
+    def match(self, items: dict[int, Any]) -> dict[int, Stored]:
+        """Return the old records by the new indexes. Of several claims, only an equal item wins."""
+        claims: dict[Stored, list[int]] = defaultdict(list)
+        for at, item in items.items():
+            if old := self._claimed_by(item):
+                claims[old].append(at)
+        found = {}
+        for old, indexes in claims.items():
+            best = [at for at in indexes if items[at] == old.written][:1] or indexes
+            if len(best) == 1:
+                found[best[0]] = old
+        return found
+
+    def _claimed_by(self, item: Any) -> Stored | None:
         keys = {mark[0]: self._by_mark[mark] for mark in _marks(item) if mark in self._by_mark}
-        if len(olds := set(keys.values())) != 1 or (old := olds.pop()) not in self._left:
+        if len(olds := set(keys.values())) != 1:
             return None
+        old = olds.pop()
         fields = self._converter.fields(old.value)
-        if (fields[0].written if fields else next(iter(old.written))) not in keys:
-            return None
-        self._left.remove(old)
-        return old
+        return old if (fields[0].written if fields else next(iter(old.written))) in keys else None

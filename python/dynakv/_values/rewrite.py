@@ -2,12 +2,14 @@
 
 Each part of the new value has *origins*: the parts of the old siblings that it continues. The
 origin of a record is the same object if there is one, and otherwise what was stored in its place.
+If it equals a record that is missing from another place, it may have moved, so it has no origin.
 """
 
 from __future__ import annotations
 
 import copy
-from collections.abc import Iterable, Sequence, Set
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence, Set
 from typing import Any
 
 from dynakv._values import documents
@@ -40,6 +42,9 @@ class Rewrite:
         self._uses_aliases = False
         self._kept: set[Stored] = set()
         self._new_types: set[type] = set()
+        # The old parts that are found for certain, and the records that are known only by place.
+        self._unchanged: set[Stored] = set()
+        self._changed: list[tuple[Any, Stored]] = []
         for old in reversed(self._olds):
             self._note_objects(old)
         for old in reversed(self._every):
@@ -51,8 +56,21 @@ class Rewrite:
 
     def lost_fields(self) -> list[str]:
         """Name the unknown fields that were dropped, except with a record that was removed."""
-        lost = (it for it in self._every if it not in self._kept)
-        return _names(self._converter, (it for it in lost if type(it.value) in self._new_types))
+        lost = [it for it in self._every if it not in self._kept]
+        lost = [it for it in lost if type(it.value) in self._new_types]
+        return _names(self._converter, [*lost, *self._perhaps_moved()])
+
+    def _perhaps_moved(self) -> Iterator[Stored]:
+        """Yield the parts of the records that a changed one may be instead of its origin."""
+        missing: dict[tuple[type, bytes], dict[bytes, Stored]] = defaultdict(dict)
+        types = {type(origin.value) for _, origin in self._changed}
+        for old in self._every:
+            if old not in self._unchanged and type(old.value) in types and old.parts:
+                missing[type(old.value), documents.write(old.written)][old.foreign()] = old
+        for new, origin in self._changed:
+            equal = missing.get((type(origin.value), documents.write(new)), {})
+            if other := next((equal[it] for it in equal if it != origin.foreign()), None):
+                yield from (*other.walk(), *origin.walk())
 
     def _note_objects(self, old: Stored) -> None:
         if old.parts is None:
@@ -72,28 +90,31 @@ class Rewrite:
                 self._uses_aliases = self._uses_aliases or part.path != (field.written,)
 
     def _part(self, value: Any, new: Any, origins: Sequence[Stored]) -> Any:
-        if id(value) in self._same:
-            origins = [self._same[id(value)]]
+        if (same := self._same.get(id(value))) is not None:
+            equal = [it for it in origins if it is not same and it.written == same.written]
+            origins = [same, *equal] if same in origins else [same]
+            self._unchanged.add(same)
+        self._unchanged.update(it for it in origins if it.parts and it.written == new)
         for origin in origins:
             if (origin.parts is None or origin.is_unpaired) and _is_same(origin.written, new):
                 self._kept.update(origin.walk())
+                self._unchanged.update(origin.walk())
                 return origin.data
         if not isinstance(new, (dict, list)):
             return new
         values = parts_of(self._converter, value, new)
         if isinstance(new, list) and not is_positional(value):
-            same = [self._same.get(id(values.get(at))) for at in range(len(new))]
+            known = [self._same.get(id(values.get(at))) for at in range(len(new))]
             lists = [] if isinstance(value, Set) else origins
-            olds = origins_of_items(self._converter, lists, new, same)
-            return [
-                self._part(values.get(at), new[at], [old] if old else [])
-                for at, old in enumerate(olds)
-            ]
+            olds = origins_of_items(self._converter, lists, new, known)
+            return [self._part(values.get(at), new[at], its) for at, its in enumerate(olds)]
         origins = [
             it for it in origins if type(it.value) is type(value) and type(it.data) is type(new)
         ]
         if not origins:
             self._new_types.add(type(value))
+        elif origins[0].label and self._unchanged.isdisjoint(origins):
+            self._changed.append((new, origins[0]))
         if isinstance(new, dict):
             return self._object(value, values, new, origins)
         items = self._object(None, values, dict(enumerate(new)), origins)

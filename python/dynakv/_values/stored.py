@@ -47,6 +47,10 @@ class Stored:
         for part in (self.parts or {}).values():
             yield from part.walk()
 
+    def foreign(self) -> bytes:
+        """Return the unknown fields of this part and of all within it, for comparisons."""
+        return documents.write([part.unknown for part in self.walk() if part.unknown])
+
 
 def read(converter: Converter, value: Any, raw: bytes) -> Stored:
     """Return the tree of a value that was decoded from these bytes."""

@@ -216,3 +216,121 @@ def test_no_field_is_lost_with_more_data_than_the_memory_holds(sim, monkeypatch,
         assert sum(len(raw) for raws in entries for raw in raws) <= 20_000
     stored = sim.client("reader").bucket("siblings").get_many(sizes)
     assert {key: len(json.loads(stored[key].value)["note"]) for key in sizes} == sizes
+
+
+@dataclass
+class Part:
+    count: int
+    sku: str
+
+
+@dataclass
+class Order:
+    parts: list[Part]
+    spares: dict[str, Part] = field(default_factory=dict)
+
+
+def part(count, sku, tag):
+    return {"count": count, "sku": sku, "tag": tag}
+
+
+def edit_by(way, orders, edit):
+    def edited(order):
+        edit(order)
+        return order
+
+    if way == "update":
+        orders.update("k", edited)
+    elif way == "transaction":
+        orders.transact(lambda tx: tx.put("k", edited(tx.get("k").value)))
+    else:
+        found = orders.get("k")
+        orders.put("k", edited(found.value), context=found.context)
+
+
+def swap(order):
+    order.spares["a"], order.spares["b"] = order.spares["b"], order.spares["a"]
+
+
+def move_to_spares(order):
+    order.spares["a"] = order.parts.pop()
+
+
+TEA, MILK, TWIN = part(1, "tea", "A"), part(2, "milk", "B"), part(1, "tea", "C")
+
+
+@pytest.mark.parametrize("way", ["update", "context", "transaction"])
+@pytest.mark.parametrize(
+    ("old", "edit", "new"),
+    [
+        (([], {"a": TEA, "b": MILK}), swap, ([], {"a": MILK, "b": TEA})),
+        (([MILK], {"a": TEA}), move_to_spares, ([], {"a": MILK})),
+        (([TEA, TWIN], {}), lambda it: it.parts.pop(0), ([TWIN], {})),
+        (
+            ([TEA, TWIN], {}),
+            lambda it: it.parts.insert(0, Part(5, "jam")),
+            ([{"count": 5, "sku": "jam"}, TEA, TWIN], {}),
+        ),
+    ],
+)
+def test_a_record_that_moves_keeps_its_fields_or_nothing_is_written(sim, way, old, edit, new):
+    orders, newer = (
+        sim.client("app").bucket("strong", codec=it).collection("c")
+        for it in (Order, dynakv.json_codec)
+    )
+    newer.put("k", {"parts": old[0], "spares": old[1]})
+    if way == "update":  # it knows the objects
+        edit_by(way, orders, edit)
+    else:
+        with pytest.raises(dynakv.ConfigError, match="tag"):
+            edit_by(way, orders, edit)
+    assert tuple(newer["k"].values()) == (new if way == "update" else old)
+
+
+@pytest.mark.parametrize("way", ["update", "context", "transaction"])
+def test_an_unchanged_item_keeps_its_fields_beside_a_similar_one(sim, way):
+    orders, newer = (
+        sim.client("app").bucket("strong", codec=it).collection("c")
+        for it in (Order, dynakv.json_codec)
+    )
+    newer.put("k", {"parts": [TEA], "spares": {"a": TEA, "b": MILK}})
+
+    def edit(order):
+        order.parts.insert(0, Part(1, "jam"))
+        order.spares["a"].count, order.spares["a"].sku = 2, "milk"
+
+    edit_by(way, orders, edit)
+    assert newer["k"] == {
+        "parts": [{"count": 1, "sku": "jam"}, TEA],
+        "spares": {"a": MILK | {"tag": "A"}, "b": MILK},
+    }
+
+
+def merge_in_place(siblings):
+    first = siblings[0].value
+    every = {each.count: each for sibling in siblings for each in sibling.value.parts}
+    first.parts = [every[count] for count in sorted(every, reverse=True)]
+    return first
+
+
+@pytest.mark.parametrize("way", ["update", "context"])
+def test_a_resolver_that_merges_in_place_keeps_the_fields_of_each_sibling(sim, way):
+    jam = part(3, "jam", "D")
+    for name, parts in {"coupon": [TEA, MILK], "phone": [TEA, jam]}.items():
+        sim.client(name).bucket("siblings", codec=dynakv.json_codec).put(
+            "k", {"parts": parts, "spares": {}, name: 1}
+        )
+    kv = sim.client("app")
+    edit_by(way, kv.bucket("siblings", codec=Order, resolver=merge_in_place), lambda it: None)
+    stored = kv.bucket("siblings", codec=dynakv.json_codec)["k"]
+    assert stored == {"parts": [jam, MILK, TEA], "spares": {}, "coupon": 1, "phone": 1}
+
+
+@pytest.mark.parametrize("read", [lambda kv: kv.get("ann"), lambda kv: kv.get_many(["ann"])])
+def test_a_read_before_the_first_handle_of_a_class_counts(sim, read):
+    newer = sim.client("newer").bucket("siblings", codec=dynakv.json_codec)
+    newer.put("ann", STORED)
+    kv = sim.client("older")
+    read(kv.bucket("siblings"))
+    kv.bucket("siblings", codec=User).put("ann", User("Rome"))
+    assert newer["ann"] == BARE | {"phone": "123"}
