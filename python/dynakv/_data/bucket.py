@@ -227,9 +227,9 @@ class Collection(CollectionBase[V], KeyOperations[V]):
     ) -> int:
         """Delete the items that `range` finds, and return their number; without bounds, all.
 
-        Only the values that were read are deleted, so a concurrent put survives; in a ``strong``
-        bucket, a changed item is skipped. The deletion is not atomic. After an error, it is safe to
-        repeat.
+        Only the values that were read are deleted, so an item that has changed stays, and is not
+        counted. An ``lww`` bucket deletes it too. The deletion is not atomic. After an error, it is
+        safe to repeat.
 
         Examples
         --------

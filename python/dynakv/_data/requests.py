@@ -308,7 +308,7 @@ class BucketBase(Generic[V]):
         )
 
     def _place_behind(self, key: Key | None) -> bytes:
-        """Where a scan begins that goes on behind a key. The empty key precedes all."""
+        """Where a scan begins that goes on behind a key. An empty cursor is the beginning."""
         encoded = b"" if key is None else encode_key(key)
         return _core.place_behind(self._name, encoded) if encoded else b""
 
@@ -420,7 +420,7 @@ class BucketBase(Generic[V]):
         outcomes = list(self._deleted_many([each.key for each in results], batch))
         # In a strong bucket, a key that has changed since the read fails the condition, and stays.
         errors = [it for it in outcomes if not isinstance(it, (PutResult, ConditionFailed))]
-        deleted = [each.key for each in outcomes if isinstance(each, PutResult)]
+        deleted = [it.key for it in outcomes if isinstance(it, PutResult) and not it.survivors]
         return deleted, max(errors, key=lambda error: error.in_doubt, default=None)
 
     def _wrote_many(

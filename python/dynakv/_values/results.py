@@ -418,7 +418,8 @@ class PutResult:
         did not meet R in the read before an overwrite or a delete, so an older value may remain.
     survivors : int
         In a bucket with siblings, the number of values that the request had not seen, and that
-        its coordinator therefore kept. Other owners may have more.
+        its coordinator therefore kept. Other owners may have more. After a delete with a context
+        in a ``crdt`` bucket, 1 if the key still has a value.
     explain : Explain or None
         The request's trace, if it was made with ``explain=True``.
     """

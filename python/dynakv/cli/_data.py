@@ -302,7 +302,8 @@ def delete(
             _show_deleted(keys, really=yes, null=null, as_json=as_json)
             return
         wrote = values.delete(text_as_bytes(key), context=context_from_token(context))
-        _show_write("deleted", key, wrote, as_json=as_json)
+        left = f", except {counted(wrote.survivors, 'newer value')}" if wrote.survivors else ""
+        _show_write(f"deleted{left}", key, wrote, as_json=as_json)
 
 
 def _show_deleted(keys: Sequence[bytes], *, really: bool, null: bool, as_json: bool) -> None:
@@ -326,6 +327,7 @@ def _show_write(what: str, key: str, wrote: dynakv.PutResult, *, as_json: bool) 
                 "acked": list(wrote.acked),
                 "hinted": [each._asdict() for each in wrote.hinted],
                 "strict": wrote.strict,
+                "survivors": wrote.survivors,
                 "dot": str(wrote.dot) if wrote.dot else None,
                 "context": token,
             }

@@ -58,5 +58,23 @@ def test_delete_range_spares_an_item_that_changes_after_its_read(sim, kind):
         return delete(*arguments)
 
     mine._delete_unchanged = change_first
-    assert mine.delete_range() == (2 if kind == "strong" else 3)
+    assert mine.delete_range() == 2
     assert [(each.key, each.value) for each in other.range()] == [(b"b", b"new")]
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda kv, it: kv.put("k", it),
+        lambda kv, it: kv.set("k").add(it),
+        lambda kv, it: kv.counter("k").add(len(it)),
+    ],
+)
+@pytest.mark.parametrize("is_changed", [False, True])
+def test_a_crdt_delete_reports_a_value_that_it_spares(sim, write, is_changed):
+    kv = sim.client("app").bucket("crdt")
+    write(kv, b"old")
+    context = kv.get("k").context
+    if is_changed:
+        write(kv, b"new")
+    assert kv.delete("k", context=context).survivors == ("k" in kv) == is_changed

@@ -15,6 +15,7 @@
 #include "dynakv/node/api/routes.h"
 #include "dynakv/protocol/messages/client/item_range_messages.h"
 #include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv::api {
@@ -120,7 +121,7 @@ Task<> delete_window(const RoutedCall& call, std::span<const EncodedItem> items,
   const ErrorReply* failure = nullptr;
   for (const Outcome& outcome : outcomes) {
     const auto* failed = get_if<ErrorReply>(&outcome);
-    if (failed == nullptr) ++deleted;
+    if (failed == nullptr && !get_as<WriteReply>(outcome).has_siblings) ++deleted;
     // A strong item that has changed since the read stays.
     if (failed == nullptr || failed->error.code == ErrorCode::condition_failed) continue;
     if (failure == nullptr || failed->in_doubt) failure = failed;

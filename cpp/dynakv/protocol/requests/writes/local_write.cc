@@ -6,6 +6,7 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/reader_view.h"
 #include "dynakv/domain/object/reply_context.h"
 #include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
@@ -137,8 +138,13 @@ Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& n
   reply.context.drop_markers();
   if (object.context().covers(last) && request.kind != WriteKind::remove) reply.dot = last;
   outline_ = std::make_unique<ObjectOutline>(object);
+  if (request.kind != WriteKind::remove || !outline_->has_data) return true;
   // The client has not seen what its delete spared.
-  if (request.kind == WriteKind::remove && outline_->has_data) reply.context = request.context;
+  reply.context = request.context;
+  const auto is_shown = [&](const Sibling& each) { return is_visible(each, now.wall); };
+  reply.has_siblings = request.precondition == Precondition::none &&
+                       std::ranges::any_of(object.siblings(), is_shown);
+  reply.sibling_count = reply.has_siblings ? 1 : 0;
   return true;
 }
 
