@@ -155,6 +155,14 @@ def test_siblings_option_shows_one_value_too(cli: Cli, key: str) -> None:
     assert "context " in result.stdout
 
 
+def test_del_with_a_context_reports_the_newer_value(cli, key):
+    seen = cli.data("put", key, "one")["context"]
+    cli.data("put", key, "two", "-w", "all")
+    assert "except 1 newer value" in cli.run("del", key, "--context", seen).output
+    assert cli.data("del", key, "--context", seen)["survivors"] == 1
+    assert cli.data("get", key)["value"] == "two"
+
+
 def test_del_removes(cli: Cli, key: str) -> None:
     cli.run("put", key, "one")
     assert cli.run("del", key).exit_code == 0

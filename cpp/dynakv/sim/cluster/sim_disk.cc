@@ -390,6 +390,7 @@ SimDisk::Image SimDisk::image() const {
 
 void SimDisk::restore(const Image& image) {
   DYNAKV_CHECK(opened_ == nullptr);
+  lost_node_states_.push_back(written_.written(Space::node_state));
   written_ = image.durable;
   forget_unsynced();
   has_failed_ = false;

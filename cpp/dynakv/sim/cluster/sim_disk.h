@@ -133,6 +133,8 @@ class SimDisk final : public DurableStore {
   /// The record of that under `key`, null when there is none; valid until the disk is used.
   const Bytes* durable_record(Space space, BytesView key) const;
   const MemoryStore& written() const { return written_; }
+  /// The node's own records as they were before each wipe or restore.
+  const std::vector<MemoryStore::Records>& lost_node_states() const { return lost_node_states_; }
   bool is_damaged(BytesView key) const { return damaged_.contains(Bytes(key)); }
   bool has_damage() const { return !damaged_.empty(); }
   /// A read or a scan has met damage that is still there, and no crash has undone the step since:
@@ -193,6 +195,7 @@ class SimDisk final : public DurableStore {
   bool has_damaged_files_ = false;
   std::string broken_promise_;
   MemoryStore written_;
+  std::vector<MemoryStore::Records> lost_node_states_;
   /// The first `done_` are in written_ and hold what undoes them; the others are rolled back.
   std::deque<Step> unsynced_;
   std::size_t done_ = 0;

@@ -227,11 +227,15 @@ bool ClusterProbe::do_owners_agree(const SimKey& key, std::optional<WallTime> wa
 Context ClusterProbe::forgotten_on_disks(const SimKey& key) const {
   const Bytes cell = forgotten_key({key.bucket, key.name});
   Context forgotten;
-  for (int node = 0; node < simulation_.node_count(); ++node) {
-    const Bytes* record = record_of(node, Space::node_state, cell);
-    if (record == nullptr) continue;
-    ByteReader in(*record);
+  const auto add = [&](const Bytes& record) {
+    ByteReader in(record);
     forgotten.join(decode_context(in));
+  };
+  for (int node = 0; node < simulation_.node_count(); ++node) {
+    if (const Bytes* record = record_of(node, Space::node_state, cell)) add(*record);
+    for (const auto& lost : simulation_.node(node).disk().lost_node_states()) {
+      if (const auto at = lost.find(cell); at != lost.end()) add(at->second);
+    }
   }
   return forgotten;
 }

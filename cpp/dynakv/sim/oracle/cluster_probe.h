@@ -84,8 +84,8 @@ class ClusterProbe {
   /// Whether the readable replicas on running, recovered owners are equal, apart from what no read
   /// repairs in a run without anti-entropy: markers, and values that have expired by `wall`.
   bool do_owners_agree(const SimKey& key, std::optional<WallTime> wall = std::nullopt) const;
-  /// The contexts of the key's reaped tombstones as stored on disk. A node may have stored one and
-  /// crashed before it sent a message about it.
+  /// The contexts of the key's reaped tombstones as stored on disk, also before a wipe or restore.
+  /// A sole owner sends no message about them, and any node may crash before it does.
   Context forgotten_on_disks(const SimKey& key) const;
   /// Whether there is corruption that the cluster cannot repair: in the files of a real store, or
   /// in an object when the plan exceeds its loss budget.

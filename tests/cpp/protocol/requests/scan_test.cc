@@ -327,6 +327,28 @@ TEST(Scan, BeginsItsPageAgainUnderANewLayout) {
   EXPECT_LT(cluster.now.steady, Instant{} + seconds(2)) << "it waited for a timeout";
 }
 
+// After a move, a former owner keeps its replicas until it has erased them, and misses deletes.
+TEST(Scan, IgnoresWhatAFormerOwnerStillHolds) {
+  CoreCluster cluster(4);
+  put_all(cluster, {"deleted", "kept"}, "b");
+  const KeyRef deleted("b", "deleted");
+  const auto owners = Ring::build(cluster.layout).preference_list(deleted.slot(), 3);
+  int other = 0;
+  while (std::ranges::count(owners, cluster.id(other)) != 0) ++other;
+  const Bytes record = object_key(deleted);
+  MemoryStore& store = *cluster.node(other).store;
+  const MemoryStore& of_owner = *cluster.node(cluster.index_of(owners[0])).store;
+  store.put(Space::objects, record, of_owner.written(Space::objects).at(record));
+  ASSERT_TRUE(store.write_step().has_value());
+  cluster.crash(other);
+  cluster.start(other, 1);
+  cluster.connect(other);
+  WriteOperation write = CoreCluster::put_of("deleted", "", {}, "b");
+  write.kind = WriteKind::remove;
+  ASSERT_EQ(CoreCluster::error_of(cluster.write(0, write)), std::nullopt);
+  EXPECT_EQ(scan_all(cluster, {"b", "", "", 100}), std::vector<Bytes>{"kept"});
+}
+
 TEST(Scan, ListsBucketsThatHaveValues) {
   CoreCluster cluster(5);
   for (const Bytes bucket : {"a", "longer name", "\xfe"})

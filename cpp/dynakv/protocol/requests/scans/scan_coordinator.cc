@@ -297,7 +297,7 @@ void ScanCoordinator::advance(Flights::iterator at, bool has_waited, Outbox& out
   in_flight_.finish(at, std::move(error), out);
 }
 
-ScanReply ScanCoordinator::make_reply(Flight& flight, Bytes end) {
+ScanReply ScanCoordinator::make_reply(Flight& flight, Bytes end) const {
   ScanReply reply;
   const ScanQuestion& question = flight.question;
   if (question.bucket.empty()) {
@@ -308,10 +308,14 @@ ScanReply ScanCoordinator::make_reply(Flight& flight, Bytes end) {
     std::sort(reply.names.begin(), reply.names.end());
     reply.names.erase(std::unique(reply.names.begin(), reply.names.end()), reply.names.end());
   } else {
+    const int n = view_.layout().properties_of(question.bucket).n;
     std::map<Bytes, Bytes> keys;
     for (Asked& asked : flight.asked) {
       for (auto& [key] : asked.page.names) {
         Bytes place = place_behind({question.bucket, key});
+        // A former owner misses deletes while it erases its replicas.
+        const auto owners = view_.ring().owners(static_cast<Slot>(slot_of_place(place)), n);
+        if (std::ranges::find(owners, asked.member) == owners.end()) continue;
         if (place <= end) keys.emplace(std::move(place), std::move(key));
       }
     }

@@ -103,7 +103,7 @@ class ScanCoordinator final : public Machine {
   QuorumState state_of(const Flight& flight, std::uint32_t slot, HasListed has_listed) const;
   /// Where the page ends; nothing while owners may still answer.
   std::optional<Bytes> end_of_page(Flight& flight, bool has_waited) const;
-  static ScanReply make_reply(Flight& flight, Bytes end);
+  ScanReply make_reply(Flight& flight, Bytes end) const;
 
   const Identity& identity_;
   const ClusterView& view_;
