@@ -29,7 +29,7 @@ dynakv_unit(beast HOT adapters/beast/)
 dynakv_unit(lua HOT adapters/lua/)
 dynakv_unit(simulator COLD sim/)
 dynakv_unit(admin COLD "node/disk/(backup|last_backup|restore|store)" "node/http/[a-z]+_page"
-            node/observe/metrics "node/support/(node_options|resources)")
+            "node/observe/(health_findings|metrics)" "node/support/(node_options|resources)")
 dynakv_unit(loops HOT node/net/ node/server/ node/client/)
 dynakv_unit(api HOT node/api/)
 dynakv_unit(resp HOT node/resp/)

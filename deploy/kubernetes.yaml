@@ -62,14 +62,13 @@ spec:
         fsGroup: 7400
         # Otherwise each start would change the group and mode of every file.
         fsGroupChangePolicy: OnRootMismatch
+      # Pods on one machine would fail together. On a laptop, delete this setting.
       affinity:
         podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {app: dynakv}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: dynakv}
       containers:
         - name: dynakv
           image: dynakv

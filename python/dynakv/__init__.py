@@ -24,8 +24,8 @@ from dynakv._admin.activity import Activity, DatabaseStatus, HotKey, Traffic
 from dynakv._admin.admin import Admin
 from dynakv._admin.bucket_clears import ClearResult
 from dynakv._admin.bucket_stats import BucketStats
-from dynakv._admin.data_loss import DataLoss, DataLossWarning
-from dynakv._admin.disk_use import DiskSpaceWarning, DiskUse
+from dynakv._admin.data_loss import DataLoss
+from dynakv._admin.disk_use import DiskUse
 from dynakv._admin.merkle import SlotComparison, SlotTree, UnevenLeaf
 from dynakv._admin.plan import Loss, Plan, plan
 from dynakv._admin.recount import MiscountedKey, RecountReport
@@ -141,10 +141,8 @@ __all__ = [
     "Counter",
     "CounterOverflow",
     "DataLoss",
-    "DataLossWarning",
     "DatabaseStatus",
     "DiskFull",
-    "DiskSpaceWarning",
     "DiskUse",
     "Dot",
     "DynakvError",

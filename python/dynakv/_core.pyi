@@ -10,6 +10,7 @@ from dynakv._common.options import ReadRepair
 version: str
 is_quick_build: bool
 has_rocksdb: bool
+verdicts: list[str]  # by the level of a finding
 has_lua: bool
 replicas_max: int
 
@@ -58,6 +59,7 @@ class StatusFields(TypedDict):
     connected: list[str]
     peers: list[PeerFields]
     counters: dict[str, int]
+    findings: NotRequired[list[tuple[int, str, bytes]]]  # node/observe/health_findings.h
     incomplete_slots: NotRequired[bytes]  # one bit for each slot, or empty
     settings: NotRequired[dict[bytes, bytes]]
     holding: NotRequired[HoldingFields]
@@ -164,7 +166,7 @@ def saved_part(saved: bytes) -> _Part | None: ...
 def encode_elements(type_name: str, elements: list[tuple[bytes, bytes]]) -> bytes: ...
 def encode_entry_words(words: list[bytes]) -> bytes: ...
 def entry_words(value: bytes) -> list[bytes]: ...
-def convert_stored(conflict: str, encoded: bytes, wall_ms: int) -> bytes | None: ...
+def convert_stored(conflict: str, encoded: bytes, wall_ms: int) -> tuple[bytes | None, bool]: ...
 def content_bytes(encoded: bytes, wall_ms: int) -> int: ...
 def only_value(encoded: bytes) -> tuple[bytes, bytes, int]: ...
 def database_record(stored: tuple[bytes, bytes]) -> tuple[str, bytes, bytes]: ...
@@ -650,6 +652,7 @@ class NodeOptions:
     listen: str
     http: str
     resp: str
+    n: str
     r: str
     w: str
     contact_points: list[str]

@@ -216,6 +216,8 @@ class Controller:
             advice = "check its log; if it cannot replace its former store, move its folder db away"
             return Progress("waiting", f"{absent[0]} has not reached all members; {advice}", count)
         planned = self._admin.plan(join=wanted, timeout=_REQUEST_TIMEOUT_S)
+        if question := planned._question_of_n:
+            return Progress("waiting", f"run dynakv cluster change --join: {question}", count)
         if shortage := _shortage(planned):
             return shortage
         self._admin.commit(planned)

@@ -7,6 +7,8 @@ from dataclasses import dataclass, field
 
 import dynakv
 
+from tests.batches import outcomes_of
+
 FOLDER = "storm"
 TIMEOUT_S = 20.0
 
@@ -33,7 +35,7 @@ class StormBackup(threading.Thread):
         """Ask once."""
         try:
             with self._cluster.client() as client:
-                made = client.admin.backup(FOLDER, timeout=TIMEOUT_S)
+                made = outcomes_of(client.admin.backup, FOLDER, timeout=TIMEOUT_S)
         except dynakv.DynakvError:  # nobody could be reached just then
             return
         self.directories = [each for each in made.values() if isinstance(each, str)]
@@ -45,7 +47,7 @@ def check_keeping(cluster: dynakv.LocalCluster, storm: StormBackup) -> KeepingFi
     for directory in storm.directories:
         figures.copies += dynakv.verify([directory]).copies  # reads all, with its checksums
     with cluster.client() as client:
-        made = client.admin.backup("end")
+        made = outcomes_of(client.admin.backup, "end")
         saved = [each for each in made.values() if isinstance(each, str)]
         if len(saved) < len(made):
             figures.violations.append(f"of {len(made)} healed nodes, {len(saved)} made a backup")

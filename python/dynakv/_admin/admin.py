@@ -9,12 +9,12 @@ from dynakv._admin.activity import Activity, cluster_activity
 from dynakv._admin.backup_admin import BackupAdmin
 from dynakv._admin.bucket_admin import BucketAdmin
 from dynakv._admin.bucket_changes import (
-    change_bucket,
     check_patience,
     create_bucket,
     newest_layout,
     properties_of,
 )
+from dynakv._admin.growth import change_properties, raise_n
 from dynakv._admin.member_changes import (
     begin_change,
     database_shares,
@@ -23,20 +23,22 @@ from dynakv._admin.member_changes import (
     plan_change,
 )
 from dynakv._admin.merkle import Asking, Result, SlotComparison, compare_slot, uneven_slots
+from dynakv._admin.obstacles import STALL_TIMEOUT_S, obstacles
 from dynakv._admin.plan import Newcomer, Plan
 from dynakv._admin.reclaim import chosen_members, reclaim_space
 from dynakv._admin.tombstones import TombstoneReport, stored_name, tombstone_report
 from dynakv._admin.verdict import Statuses
 from dynakv._backup.stored import OnProgress, no_progress
 from dynakv._common.arguments import Key, Seconds, as_seconds, encode_key
-from dynakv._common.exceptions import DynakvError
+from dynakv._common.exceptions import DynakvError, RequestTimeout
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
-from dynakv._server.config import BucketChanges
 from dynakv._server.status import NodeStatus, Placement, members_near, node_statuses, placement
 from dynakv._server.status import (
     PeerStatus as PeerStatus,  # pickles of release 8691680 name it here
 )
+
+_MOVE_POLL_S = 0.2
 
 
 class Admin(BackupAdmin, BucketAdmin):
@@ -122,7 +124,9 @@ class Admin(BackupAdmin, BucketAdmin):
         """
         return self._run(create_bucket(self.layout, name, properties, exist_ok=exist_ok), timeout)
 
-    def set_bucket(self, name: str, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
+    def set_bucket(
+        self, name: str, *, force: bool = False, timeout: Seconds = 10.0, **properties: str | int
+    ) -> Layout:
         """Change a bucket's n, r, w, sloppy or read_repair; see `create_bucket`.
 
         If reads are guaranteed to see every acknowledged write, the guarantee holds throughout the
@@ -134,7 +138,8 @@ class Admin(BackupAdmin, BucketAdmin):
         When ``n`` increases, the new replicas copy the bucket's keys first and serve reads once all
         of them are complete. When it decreases, the remaining replicas copy what they lack, and the
         surplus ones are dropped. Requests are served throughout. `moves_left` reports the remaining
-        work, and `give_up` cancels the change while ``kv.layout.stage`` is ``"moving"``.
+        work, and `give_up` cancels the change while ``kv.layout.stage`` is ``"moving"``. If the
+        further replicas would not fit on the disks, the change needs ``force=True``.
 
         Examples
         --------
@@ -144,9 +149,11 @@ class Admin(BackupAdmin, BucketAdmin):
         2
         >>> cluster.wait_until("rebalanced")
         """
-        return self._change(name, properties, timeout)
+        return self._run(change_properties(self.layout, name, properties, force=force), timeout)
 
-    def set_defaults(self, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
+    def set_defaults(
+        self, *, force: bool = False, timeout: Seconds = 10.0, **properties: str | int
+    ) -> Layout:
         """Change the properties of all buckets without explicit properties; see `set_bucket`.
 
         Examples
@@ -154,7 +161,7 @@ class Admin(BackupAdmin, BucketAdmin):
         >>> kv.admin.set_defaults(read_repair="blocking").properties(b"any")["read_repair"]
         'blocking'
         """
-        return self._change(None, properties, timeout)
+        return self._run(change_properties(self.layout, None, properties, force=force), timeout)
 
     def plan(
         self,
@@ -165,6 +172,7 @@ class Admin(BackupAdmin, BucketAdmin):
         capacity: Mapping[str, float] | None = None,
         zone: Mapping[str, str] | None = None,
         dead: Iterable[str] = (),
+        n: int | None = None,
         timeout: Seconds = 1.0,
     ) -> Plan:
         """Plan a membership change and report the data it would move; see `dynakv.plan`.
@@ -196,6 +204,7 @@ class Admin(BackupAdmin, BucketAdmin):
             capacity=capacity,
             zone=zone,
             dead=dead,
+            n=n,
         )
 
     def commit(self, planned: Plan, *, force: bool = False, timeout: Seconds = 10.0) -> Layout:
@@ -210,13 +219,16 @@ class Admin(BackupAdmin, BucketAdmin):
         Dead members can be removed at any stage of another change, which may cancel that change
         (`Plan.cancels_change`).
 
+        If the plan raises N, this call waits for the join, and then raises N bucket by bucket.
+
         Parameters
         ----------
         planned : Plan
         force : bool
-            Required if half or more of the members are declared dead, because the survivors are not
-            a majority. If one of those members is still running, the cluster splits permanently in
-            two (split brain).
+            Required if the dead members hold the last replica of some slots (`Plan.data_loss`), or
+            if another change does not fit on the disks (`Plan.disk_use`). Also required if half or
+            more of the members are declared dead: if one of them is still running, the cluster
+            splits permanently in two (split brain).
 
         Returns
         -------
@@ -226,14 +238,10 @@ class Admin(BackupAdmin, BucketAdmin):
         Raises
         ------
         ConfigError
-            If another change is in progress, or a member declared dead responds.
+            If another change is in progress, a member declared dead responds, or the change needs
+            `force` or an ``n``. Nothing was changed.
         QuorumTimeout
             If a majority of the members did not respond. The change may still take effect.
-
-        Warns
-        -----
-        DataLossWarning
-            If the dead members held the last replica of some slots; see `Plan.data_loss`.
 
         Examples
         --------
@@ -241,7 +249,21 @@ class Admin(BackupAdmin, BucketAdmin):
         'moving'
         >>> cluster.wait_until("rebalanced")
         """
-        return self._run(begin_change(self.layout, planned, force=force), timeout)
+        layout = self._run(begin_change(self.layout, planned, force=force), timeout)
+        return self._raise_n(planned, timeout, no_progress) if planned._raises_n else layout
+
+    def _raise_n(self, planned: Plan, timeout: Seconds, on_progress: OnProgress) -> Layout:
+        def await_moves() -> None:
+            unhindered_at = self._connection.now()
+            while self.moves_left():
+                on_progress("moving", 0, None)
+                if not (causes := obstacles(self.layout(), self.status())):
+                    unhindered_at = self._connection.now()
+                elif self._connection.now() - unhindered_at > STALL_TIMEOUT_S:
+                    raise RequestTimeout(f"the change is stuck: {'; '.join(causes)}")
+                self._connection.pause(_MOVE_POLL_S)
+
+        return raise_n(planned, self.layout, lambda steps: self._run(steps, timeout), await_moves)
 
     def give_up(self, *, timeout: Seconds = 10.0) -> Layout:
         """Cancel the change in progress and keep the previous owners.
@@ -420,9 +442,6 @@ class Admin(BackupAdmin, BucketAdmin):
         except StopIteration as end:
             result: Result = end.value
             return result
-
-    def _change(self, name: str | None, properties: BucketChanges, timeout: Seconds) -> Layout:
-        return self._run(change_bucket(self.layout, name, properties, is_new=False), timeout)
 
     def _ask(
         self, layout: Layout, members: Iterable[_core.Member], timeout: Seconds

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import heapq
 import os
 import secrets
@@ -14,6 +15,7 @@ from typing import cast
 from dynakv import _core
 from dynakv._admin.bucket_changes import newest_layout
 from dynakv._admin.bucket_stats import bucket_stats
+from dynakv._admin.pending_writes import await_pending_writes
 from dynakv._admin.restore_report import RestoreReport
 from dynakv._admin.restore_run import RestoreRun
 from dynakv._admin.snapshot_source import is_snapshot, open_snapshots
@@ -33,7 +35,6 @@ from dynakv._common.arguments import Key, Seconds, as_seconds, bucket_name, enco
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError, DynakvError
 from dynakv._common.item_keys import item_keyspace
 from dynakv._common.names import name_from
-from dynakv._common.reading import counted
 from dynakv._core import Member
 from dynakv._data.ranges import may_have_items
 from dynakv._server.status import seen_by_peers
@@ -41,8 +42,7 @@ from dynakv._server.status import seen_by_peers
 Location = str | os.PathLike[str] | BackupStore
 Backups = Location | Iterable[str | os.PathLike[str]]
 
-NO_SNAPSHOT = "a copy is not a snapshot: writes to the source during it may be missing"
-_HINT_POLL_S = 0.2
+_NO_SNAPSHOT = "a copy is not a snapshot: writes to the source during it may be missing"
 
 
 def _store_at(location: Location) -> BackupStore:
@@ -95,6 +95,7 @@ class BackupAdmin(UserAdmin):
         name: str | None = None,
         *,
         resume: bool = True,
+        partial: bool = False,
         timeout: Seconds = 10.0,
         on_progress: OnProgress | None = None,
     ) -> BackupInfo:
@@ -112,8 +113,10 @@ class BackupAdmin(UserAdmin):
         name : str, optional
             The folder's name. Default: date, time and a random suffix.
         resume : bool
-            Continue an interrupted backup: the one with this name or, without a name, the cluster's
-            newest if it began less than 12 hours ago.
+            Continue the backup with this name if it was interrupted. It then holds the writes from
+            before its first start. Without a name, a new backup begins.
+        partial : bool
+            Go on if acknowledged writes have not reached their owners within `timeout`.
         timeout : float, seconds, or timedelta
             For each request, and for retrying one that has failed.
         on_progress : callable, optional
@@ -123,7 +126,9 @@ class BackupAdmin(UserAdmin):
         Raises
         ------
         QuorumError
-            If too many nodes are down. The backup stays incomplete, and can be resumed.
+            If too many nodes are down. The backup stays incomplete, and the error has its name.
+        RequestTimeout
+            If acknowledged writes are still in hints, where the backup would miss them.
         AuthError
             If this client is not an admin, or the object store refuses the credentials.
         StorageError
@@ -149,7 +154,11 @@ class BackupAdmin(UserAdmin):
 
         def begin() -> Manifest:
             started_at = datetime.now(UTC)
-            warnings = self._await_hints(up, requests.timeout)
+            settings = Settings.of(self._run(newest_layout(self.layout), timeout))
+            every = settings.defaults, *settings.buckets.values()
+            warnings = await_pending_writes(
+                self._connection, every, requests.timeout, partial=partial
+            )
             occupied = requests.buckets_with_keys()
             settings = Settings.of(self._run(newest_layout(self.layout), timeout))
             names = sorted({*occupied, *settings.buckets})
@@ -195,9 +204,7 @@ class BackupAdmin(UserAdmin):
             return info
         return replace(info, warnings=(*info.warnings, "no node recorded it for the metrics"))
 
-    def backup(
-        self, name: str | None = None, *, timeout: Seconds = 600.0
-    ) -> dict[str, str | DynakvError]:
+    def backup(self, name: str | None = None, *, timeout: Seconds = 600.0) -> dict[str, str]:
         """Have every node make a snapshot of its store, on its own machine.
 
         This is quick, and requests continue meanwhile. A snapshot shares its files with the node's
@@ -214,8 +221,13 @@ class BackupAdmin(UserAdmin):
         Returns
         -------
         dict
-            For each member, the directory on its machine, or its error. If fewer than W nodes
-            failed, the others' snapshots hold every acknowledged write.
+            For each member, the directory on its machine.
+
+        Raises
+        ------
+        BatchError
+            If a node failed. Its `results` has each member's directory or error. If fewer than W
+            nodes failed, the others' snapshots hold every acknowledged write.
 
         Examples
         --------
@@ -287,9 +299,9 @@ class BackupAdmin(UserAdmin):
         dry_run : bool
             Change nothing, and report what would happen and the first 100 keys that would change.
         partial : bool
-            Restore what an incomplete or damaged backup has, instead of refusing it.
+            Restore what an incomplete or damaged backup has, or what the bucket `into` can hold.
         users : bool
-            False leaves a cluster without users as it is.
+            False leaves a cluster without users as it is. That is required if it has no TLS.
         on_progress : callable, optional
             See `backup_to`.
 
@@ -349,7 +361,7 @@ class BackupAdmin(UserAdmin):
 
         The copy is not a snapshot: a write to the source during the copy may be in it or not. A
         target without keys and properties gets the source's properties. To change the conflict
-        policy, create the target first; a `UsageWarning` then says beforehand what that loses.
+        policy, create the target first. If that could lose data, the source is checked first.
 
         Parameters
         ----------
@@ -360,7 +372,8 @@ class BackupAdmin(UserAdmin):
         dry_run : bool
             Change nothing, and report what would happen.
         partial : bool
-            List keys that the target cannot hold in the report, instead of raising an error.
+            Copy although the target cannot hold some keys or siblings, or some writes are still in
+            hints. The report's `missing` names them.
         timeout : float, seconds, or timedelta
             For each request, and for retrying one that has failed.
         on_progress : callable, optional
@@ -369,8 +382,8 @@ class BackupAdmin(UserAdmin):
         Raises
         ------
         ConfigError
-            If the source has neither keys nor properties; or, after the other keys were copied, if
-            the target cannot hold some.
+            If the source has neither keys nor properties, or the target cannot hold some of its
+            keys or siblings.
         AuthError
             If this client is not an admin.
         QuorumError
@@ -386,13 +399,18 @@ class BackupAdmin(UserAdmin):
         if bucket == into:
             raise ConfigError(f"cannot copy bucket {source!r} into itself")
         requests = Requests(self._connection, as_seconds("timeout", timeout))
-        up = self._check_admin()
+        self._check_admin()
         settings = Settings.of(self._run(newest_layout(self.layout), timeout))
+        missing = await_pending_writes(
+            self._connection,
+            [settings.properties(bucket)],
+            requests.timeout,
+            partial=partial or dry_run,
+        )
         Selection(frozenset({bucket})).check_buckets(
             {*requests.buckets_with_keys(), *settings.buckets}, "the cluster"
         )
-        notes = [NO_SNAPSHOT, *self._await_hints(up, requests.timeout)]
-        records = read_records(requests, settings, bucket)
+        records = functools.partial(read_records, requests, settings, bucket)
         total = self._estimate_bucket(source)
         copy = RestoreRun(
             verb="copy",
@@ -403,7 +421,8 @@ class BackupAdmin(UserAdmin):
             dry_run=dry_run,
             partial=partial,
         )
-        live = Source([f"bucket {source!r}"], settings, {bucket}, records, total, [], notes)
+        where = [f"bucket {source!r}"]
+        live = Source(where, settings, {bucket}, records, total, missing, [_NO_SNAPSHOT])
         return copy.write(live, Selection(frozenset({bucket})), into)
 
     def largest_keys(
@@ -470,21 +489,6 @@ class BackupAdmin(UserAdmin):
         up = self._members_up(self.layout().members)
         check_admin(self._connection.native, list(up))
         return up
-
-    def _await_hints(self, up: dict[Member, _core.StatusFields], timeout: float) -> list[str]:
-        """Wait for hints to reach their owners, since a scan does not see them; return a warning.
-
-        The hints for a node that is down stay, and the key's other owners have those writes.
-        """
-        deadline = self._connection.now() + timeout
-        while len(up) == len(self.layout().members):
-            if not (hints := sum(each["counters"].get("hints_pending", 0) for each in up.values())):
-                break
-            if self._connection.now() >= deadline:
-                return [f"{counted(hints, 'hint')} had not been delivered"]
-            self._connection.pause(_HINT_POLL_S)
-            up = self._members_up(list(up))
-        return []
 
     def _estimate_keys(self, up: dict[Member, _core.StatusFields] | None = None) -> int | None:
         """Return roughly how many keys the cluster has, as the total of a progress display."""

@@ -13,14 +13,6 @@ _SLOT_COUNT = 16_384
 _DEFAULTS = b""
 
 
-class DataLossWarning(UserWarning):
-    """Issued when a membership change removes the last complete replica of some slots.
-
-    `Admin.commit` issues it before it proposes the change. The keys in those slots are lost unless
-    they are restored from a backup. Inspect `Plan.data_loss` before committing.
-    """
-
-
 @dataclass(frozen=True, slots=True)
 class DataLoss:
     """The data that one bucket loses when the dead members of a `Plan` are removed.

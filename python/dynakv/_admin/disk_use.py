@@ -8,16 +8,13 @@ from dataclasses import dataclass
 
 from dynakv._admin.obstacles import spare_nodes
 from dynakv._common.reading import by_name, readable_size
+from dynakv._core import Layout
 from dynakv._server.shards import machine_of
 from dynakv._server.status import NodeStatus
 
 # The reserve grows with the data. This is about what it reaches, with the WAL.
 _RESERVE_SHARE = 0.1
 _RESERVE_BYTES_MAX = 2 << 30
-
-
-class DiskSpaceWarning(UserWarning):
-    """A membership change has begun whose data does not fit on a node's disk."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,10 +101,21 @@ def disk_use(
     return tuple(found)
 
 
-def shortage_warning(disks: Sequence[DiskUse]) -> str:
+def shortage(disks: Sequence[DiskUse]) -> str:
     """Say which nodes lack space, and what follows from it; "" if the data fits."""
     short = "; ".join(str(disk) for disk in disks if not disk.fits)
     return short and (
         f"the data does not fit: {short}. The change waits until space is freed, and full nodes "
         "refuse puts meanwhile"
     )
+
+
+def added_replicas(
+    before: Layout, after: Layout, statuses: Sequence[NodeStatus], growth: float
+) -> Counter[tuple[str, str]]:
+    """Return what each member of `after` receives if the stored bytes grow by this fraction."""
+    names = {member.name for member in before.members}
+    up = [it for it in statuses if it.state == "up" and it.name in names]
+    added = growth * len(names) * sum(map(object_bytes, up)) / max(len(up), 1)
+    owned = after.slots_owned()
+    return Counter({("", it): round(added * n / sum(owned.values())) for it, n in owned.items()})

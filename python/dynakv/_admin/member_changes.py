@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -10,8 +9,8 @@ from dataclasses import replace as replace_fields
 
 from dynakv._admin.bucket_changes import LAYOUT_PATIENCE_S, Steps, newest_layout, propose
 from dynakv._admin.bucket_stats import bucket_stats
-from dynakv._admin.data_loss import DataLossWarning, data_loss
-from dynakv._admin.disk_use import DiskSpaceWarning, disk_use, object_bytes, shortage_warning
+from dynakv._admin.data_loss import data_loss
+from dynakv._admin.disk_use import added_replicas, disk_use, object_bytes, shortage
 from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import down_members, listed, obstacles, spare_nodes
 from dynakv._admin.plan import Newcomer, Plan, name_of, plan
@@ -33,6 +32,7 @@ def plan_change(
     capacity: Mapping[str, float] | None = None,
     zone: Mapping[str, str] | None = None,
     dead: Iterable[str] = (),
+    n: int | None = None,
     may_be_absent: bool = False,
 ) -> Plan:
     """Plan a change in which newcomers are nodes that run, as the members know them.
@@ -72,7 +72,7 @@ def plan_change(
     )
     change["join"] = [find(newcomer) for newcomer in change["join"]]
     change["replace"] = {old: find(newcomer) for old, newcomer in change["replace"].items()}
-    planned = plan(layout, **change)
+    planned = plan(layout, **change, n=n)
     return with_statuses(planned, statuses, databases)
 
 
@@ -97,7 +97,11 @@ def with_statuses(
     if any(status.incomplete_slots for status in statuses):
         losses = data_loss(layout, [member.name for member in planned.dead], statuses)
     size = copy_bytes(layout, statuses)
-    disks = disk_use(_moved_bytes(planned, size, databases), statuses)
+    moved = _moved_bytes(planned, size, databases)
+    if planned.n is not None:
+        growth = planned.n / layout.properties(b"")["n"] - 1
+        moved += added_replicas(layout, planned.after, statuses, growth)
+    disks = disk_use(moved, statuses)
     return replace_fields(planned, copy_bytes=size, data_loss=losses, disk_use=disks)
 
 
@@ -157,21 +161,30 @@ def _strong_slots(layout: Layout, status: NodeStatus) -> int:
 
 def begin_change(latest: Callable[[], Layout], planned: Plan, *, force: bool) -> Steps[Layout]:
     """Have a layout chosen in which the change that was planned begins."""
-    if shortage := shortage_warning(planned.disk_use):
-        warnings.warn(shortage, DiskSpaceWarning, stacklevel=3)
-    if not planned.dead:
-        return _begin_move(latest, planned)
-    dead, before = planned.dead, planned.before.members
-    if len(dead) * 2 >= len(before) and not force:
-        raise ConfigError(
-            f"{len(dead)} of {len(before)} members are declared dead, so no majority is left. If "
-            "one of them is still running, the cluster splits permanently into two clusters. Use "
-            "--force (force=True) if you know that they are permanently lost"
-            + "".join(f"; {loss}" for loss in planned.data_loss)
+    if question := planned._question_of_n:
+        raise ConfigError(f"{question}. Nothing was changed")
+    if not force and (risks := _risks(planned)):
+        raise refusal(risks)
+    return (_remove_dead if planned.dead else _begin_move)(latest, planned)
+
+
+def _risks(planned: Plan) -> list[str]:
+    if not planned.dead:  # lack of space must never keep a dead member in the cluster
+        return list(filter(None, [shortage(planned.disk_use)]))
+    risks = [str(loss) for loss in planned.data_loss if loss.slots_lost]
+    if (dead := len(planned.dead)) * 2 >= (count := len(planned.before.members)):
+        risks.append(
+            f"{dead} of {count} members are declared dead, so no majority is left. If one of them "
+            "is still running, the cluster splits permanently into two clusters"
         )
-    if lost := [str(loss) for loss in planned.data_loss if loss.slots_lost]:
-        warnings.warn("; ".join(lost), DataLossWarning, stacklevel=3)
-    return _remove_dead(latest, planned)
+    return risks
+
+
+def refusal(risks: Sequence[str]) -> ConfigError:
+    """Return the error for a change that needs `force`."""
+    return ConfigError(
+        f"{'; '.join(risks)}. Nothing was changed; --force (force=True) accepts this"
+    )
 
 
 def _remove_dead(latest: Callable[[], Layout], planned: Plan) -> Steps[Layout]:
@@ -198,7 +211,7 @@ def _may_end_move(
     begun = steady_now()
     names = {member.name for member in dead}
     while True:
-        statuses = yield from _statuses(layout)
+        statuses = yield from member_statuses(layout)
         if latest().version > layout.version:
             return False
         down = down_members(layout, statuses)
@@ -229,7 +242,8 @@ def _may_end_move(
             )
 
 
-def _statuses(layout: Layout) -> Steps[list[NodeStatus]]:
+def member_statuses(layout: Layout) -> Steps[list[NodeStatus]]:
+    """Ask all members for their status."""
     members = layout.members
     ids = [member.id for member in members]
     batch = yield lambda native, timeout, tag: native.status(ids, b"", b"", min(timeout, 1.0), tag)
@@ -241,7 +255,7 @@ def _choose(layout: Layout, successor: Layout) -> Steps[Layout]:
     try:
         return (yield propose(successor)).take_layout()
     except QuorumTimeout as error:
-        _add_advice(error, obstacles(layout, (yield from _statuses(layout))))
+        _add_advice(error, obstacles(layout, (yield from member_statuses(layout))))
         raise
 
 
@@ -264,7 +278,7 @@ def _begin_move(latest: Callable[[], Layout], planned: Plan) -> Steps[Layout]:
             moving = layout.with_move(planned.after)
         except ConfigError as error:
             if layout.stage in ("moving", "switched"):
-                _add_advice(error, obstacles(layout, (yield from _statuses(layout))))
+                _add_advice(error, obstacles(layout, (yield from member_statuses(layout))))
             raise
         chosen = yield from _choose(layout, moving)
         # The first steps may have been taken already.
@@ -280,7 +294,7 @@ def give_up_move(latest: Callable[[], Layout]) -> Steps[Layout]:
             wish = layout.without_move()
         except ConfigError as error:
             if layout.stage != "settled":
-                _add_advice(error, obstacles(layout, (yield from _statuses(layout))))
+                _add_advice(error, obstacles(layout, (yield from member_statuses(layout))))
             raise
         chosen = yield from _choose(layout, wish)
         if chosen == wish:

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dynakv._admin.obstacles import listed
+from dynakv._admin.plan import USUAL_N
 from dynakv._backup.format import Properties
 from dynakv._backup.quorums import replicas_of
 from dynakv._common.reading import by_name
@@ -17,6 +18,7 @@ from dynakv._server.status import NodeStatus
 
 _PLACEMENT = ("zone", "capacity")
 _QUORUMS = ("r", "w")
+_OF_NEW_CLUSTERS = ("n", *_QUORUMS)
 # Release 0.2.0 reports these only as counters.
 _COUNTED_SETTINGS = ("value_bytes_max", "sibling_count_max")
 
@@ -37,6 +39,7 @@ def mismatches(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mismatch]
     reported = sorted((s for s in statuses if s.settings), key=lambda s: by_name(s.name))
     return [
         *_placement(layout, reported),
+        *_single_replica(layout, reported),
         *_disjoint_quorums(layout, reported),
         *_differing_settings(reported),
     ]
@@ -74,6 +77,21 @@ def _slots_sharing_a_machine(layout: Layout) -> int:
     )
 
 
+def _single_replica(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mismatch]:
+    """Report N=1 on several machines, unless all members' configurations state it."""
+    machines = len({machine_of(member.name) for member in layout.members})
+    is_stated = all((status.settings or {}).get("n", "1") == "1" for status in statuses)
+    if layout.coming_properties(b"")["n"] > 1 or machines == 1 or is_stated:
+        return []
+    return [
+        Mismatch(
+            f"the cluster has {machines} machines, but n=1, so the loss of any disk loses keys",
+            f"run dynakv bucket defaults --n {min(USUAL_N, machines)}, or state n = 1 in all "
+            "nodes' configuration files to keep it",
+        )
+    ]
+
+
 def _disjoint_quorums(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mismatch]:
     """Report default quorums that do not overlap, unless a member's configuration states them."""
     defaults: Properties = dict(layout.properties(b""))
@@ -105,7 +123,7 @@ def _differing_settings(statuses: Sequence[NodeStatus]) -> list[Mismatch]:
             if f"node.{name}" in status.counters
         }
         for name, value in {**counted, **(status.settings or {})}.items():
-            if name not in (*_PLACEMENT, *_QUORUMS):
+            if name not in (*_PLACEMENT, *_OF_NEW_CLUSTERS):
                 nodes_by_value.setdefault(name, {}).setdefault(value, []).append(status.name)
     return [
         Mismatch(

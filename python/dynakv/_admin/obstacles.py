@@ -9,6 +9,8 @@ from dynakv._common.reading import by_name
 from dynakv._core import Layout
 from dynakv._server.status import NodeStatus, PeerStatus
 
+STALL_TIMEOUT_S = 30.0
+
 
 def obstacles(layout: Layout, statuses: Sequence[NodeStatus]) -> list[str]:
     """Return what can keep a change from finishing, each with its remedy."""

@@ -14,9 +14,13 @@ from dynakv._admin.local_quorums import datacenter_of, local_quorum_warning
 from dynakv._admin.machines import Newcomer as Newcomer
 from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import replicas_max
-from dynakv._common.arguments import bucket_name
+from dynakv._common.arguments import bucket_name, check_number
 from dynakv._common.exceptions import ConfigError
+from dynakv._common.reading import counted
 from dynakv._core import Layout, Member
+from dynakv._server.shards import machine_of
+
+USUAL_N = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +76,8 @@ class Plan:
         The buckets that lose data when the `dead` members are removed, the largest loss first.
     disk_use : tuple of DiskUse
         The use of each node's disk, and whether its new slots fit. Only `Admin.plan` knows it.
+    n : int or None
+        The default N after a join, if one was given.
     """
 
     before: Layout
@@ -86,6 +92,7 @@ class Plan:
     copy_bytes: float = 0
     data_loss: tuple[DataLoss, ...] = ()
     disk_use: tuple[DiskUse, ...] = ()
+    n: int | None = None
 
     @property
     def cancels_change(self) -> bool:
@@ -102,6 +109,26 @@ class Plan:
         """A warning with its remedy if a local quorum would be a single node; otherwise empty."""
         return local_quorum_warning(self.after)
 
+    @property
+    def _raises_n(self) -> bool:
+        return self.n is not None and self.n > self.before.properties(b"")["n"]
+
+    @property
+    def _question_of_n(self) -> str:
+        """Why the user must state N: it was limited by the number of machines, which now grows."""
+        n, old, new = (
+            self.before.properties(b"")["n"],
+            _machines(self.before),
+            _machines(self.after),
+        )
+        if self.n is not None or self.dead or not old <= n < min(USUAL_N, new):
+            return ""
+        return (
+            f"every key has {counted(n, 'replica')}, and further members do not add any by "
+            f"themselves; state N with --n {min(USUAL_N, new)} (n={min(USUAL_N, new)}), or keep it "
+            f"with --n {n}"
+        )
+
     def survival(self, bucket: str = "default") -> list[Loss]:
         """Return the effect of each kind of failure on a bucket after the change."""
         return survival_of(self.after, bucket)
@@ -116,6 +143,10 @@ class Plan:
         if warning := self.local_quorum_warning:
             losses += f"; {warning}"
         return f"<Plan from {before} to {after} members: {moves}{losses}>"
+
+
+def _machines(layout: Layout) -> int:
+    return len({machine_of(member.name) for member in layout.members})
 
 
 def _restore_plan(planned: Plan, state: list[object]) -> None:
@@ -138,6 +169,7 @@ def plan(
     capacity: Mapping[str, float] | None = None,
     zone: Mapping[str, str] | None = None,
     dead: Iterable[str] = (),
+    n: int | None = None,
 ) -> Plan:
     """Compute the slot assignment after a membership change, and the data it would move.
 
@@ -164,6 +196,9 @@ def plan(
         The names of permanently lost members. Their slots are reassigned immediately and copied
         from the surviving replicas, so `dead` can be combined only with `join`, and with `replace`
         of dead members. They can be removed during another change; see `Plan.cancels_change`.
+    n : int, optional
+        With `join`, the new N of the defaults and of every bucket that has the default N. It is
+        required while N is below 3 and every machine holds every key.
 
     Raises
     ------
@@ -225,8 +260,12 @@ def plan(
     if gone:
         named = {name_of(each) for each in (*joining, *replace.values())}
         wanted = _owners_after_deaths(layout, wanted, named)
+    if n is not None:
+        if gone or not joining:
+            raise ConfigError("n belongs to a join; change it alone with dynakv bucket defaults")
+        check_number("n", n, layout.properties(b"")["n"], len(wanted))
     planned = _core.plan_layout(layout, wanted, buried)
-    return Plan(before=layout, **planned, dead=buried, data_loss=data_loss(layout, gone))
+    return Plan(before=layout, **planned, dead=buried, data_loss=data_loss(layout, gone), n=n)
 
 
 def _busy(layout: Layout) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from typing import Any, Literal
 
 from dynakv._admin.bucket_changes import Steps, newest_layout
@@ -16,9 +17,8 @@ from dynakv._backup.requests import Requests
 from dynakv._backup.source import Selection, Source
 from dynakv._backup.stored import OnProgress, some_of
 from dynakv._common.escapes import quoted
-from dynakv._common.exceptions import ConfigError, CorruptionError, DynakvError, UsageWarning
+from dynakv._common.exceptions import ConfigError, CorruptionError, DynakvError
 from dynakv._common.item_keys import KeyName
-from dynakv._common.log import warn
 from dynakv._common.names import name_from
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
@@ -43,22 +43,26 @@ class RestoreRun:
         """Write the source's keys to their own buckets, or those of its one bucket to `into`."""
         absent = set(selection.keys or ())
         if absent:
-            source = replace(source, records=_ticked_off(source.records, absent))
+            source = replace(source, records=partial(_ticked_off, source.records, absent))
         redirect = None
         if into is not None:
             redirect = self._redirect(source, selection, into)
             source, selection = redirect.source(), Selection(frozenset({into}))
+            if redirect.may_lose and not self.partial and not self.dry_run:
+                self._refuse_losses(source, redirect)
         settings = SettingsRestore(self.requests, self.run, source, dry_run=self.dry_run)
+        if self.users:
+            settings.check_users()
         settings.restore_properties(selection)
         keys = KeyRestore(
             self.requests, settings.properties, overwrite=self.overwrite, dry_run=self.dry_run
         )
         stage = "comparing" if self.dry_run else _STAGES[self.verb]
         try:
-            keys.run(source.records, lambda done: self.on_progress(stage, done, source.total))
+            keys.run(source.records(), lambda done: self.on_progress(stage, done, source.total))
             outcome = settings.restore_users(wanted=self.users)
         except DynakvError as error:
-            advice = f"The {self.verb} is incomplete ({counted(keys.counts.keys, 'key')} done)"
+            advice = f"The {self.verb} is incomplete ({counted(keys.done_count(), 'key')} done)"
             raise reworded(error, f"{error.message}. {advice}; run it again") from None
         missing = list(redirect.missing) if redirect else []
         if absent:
@@ -91,14 +95,22 @@ class RestoreRun:
         (bucket,) = selection.buckets
         present = Settings.of(self.run(newest_layout(connection.native.layout)))
         occupied = self.requests.buckets_with_keys()
-        redirect = Redirect(source, (bucket, into), present, occupied, connection.wall_clock)
-        for warning in redirect.warnings:
-            warn(warning, UsageWarning)
-        return redirect
+        return Redirect(source, (bucket, into), present, occupied, connection.wall_clock)
+
+    def _refuse_losses(self, source: Source, redirect: Redirect) -> None:
+        """Read the whole source before the first write."""
+        for done, _ in enumerate(source.records()):
+            if done % self.requests.batch_size == 0:
+                self.on_progress("checking", done, source.total)
+        if redirect.missing:
+            raise ConfigError(
+                f"{'; '.join(redirect.missing)}. Nothing was written; --partial (partial=True) "
+                "accepts this loss"
+            )
 
 
-def _ticked_off(records: Iterator[Record], absent: set[bytes]) -> Iterator[Record]:
-    for record in records:
+def _ticked_off(records: Callable[[], Iterator[Record]], absent: set[bytes]) -> Iterator[Record]:
+    for record in records():
         name = KeyName.from_stored(*record[:2])
         absent.discard(name.collection or name.key)
         yield record

@@ -15,6 +15,7 @@ from dynakv._admin.bucket_changes import (
     policy_of,
     propose,
 )
+from dynakv._admin.plan import USUAL_N
 from dynakv._admin.snapshots import check_admin, probe
 from dynakv._backup.format import Properties, Settings
 from dynakv._backup.requests import Requests
@@ -27,7 +28,6 @@ UsersOutcome = Literal["none", "restored", "unchanged", "not restored"]
 
 _MOVE_TIMEOUT_S = 120.0
 _MOVE_POLL_S = 0.1
-_USUAL_N = 3
 
 
 def _title(bucket: bytes) -> str:
@@ -87,6 +87,14 @@ class SettingsRestore:
                 self._apply(name, self._within_members(wanted))
             self._note_differences(name)
 
+    def check_users(self) -> None:
+        """Raise `ConfigError` if the keys would be left without the backup's users."""
+        if self._saved.users and not self._present.users and not self._has_tls():
+            raise ConfigError(
+                "the backup has users, but this cluster has no TLS, so every client would have all "
+                "rights. Nothing was restored; --no-users (users=False) accepts this"
+            )
+
     def restore_users(self, *, wanted: bool) -> UsersOutcome:
         """Give a cluster without users those of the backup, all in one change."""
         users = self._saved.users
@@ -94,12 +102,8 @@ class SettingsRestore:
             return "none"
         what = f"the {counted(len(users), 'user')} of the backup"
         while not (present := Settings.of(layout := self._newest()).users):
-            if not wanted or not self._has_tls():
-                reason = "it has no TLS" if wanted else "that was not wanted"
-                self.notes.append(
-                    f"{what} were not restored to the cluster because {reason}; without users, "
-                    "every client has all rights"
-                )
+            if not wanted:
+                self.notes.append(f"{what} were not restored, so every client has all rights")
                 return "not restored"
             if self._dry_run:
                 return "restored"
@@ -146,7 +150,7 @@ class SettingsRestore:
         # The default conflict is fixed when a cluster is formed. An n that only the size of a small
         # cluster had limited must not take replicas away from a larger one.
         kept = ["conflict"]
-        if wanted["n"] == self._saved.member_count < min(_USUAL_N, present["n"]):
+        if wanted["n"] == self._saved.member_count < min(USUAL_N, present["n"]):
             kept += ["n", "r", "w"]
         return self._within_members(wanted | {name: present[name] for name in kept})
 

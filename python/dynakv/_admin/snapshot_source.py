@@ -205,7 +205,7 @@ def open_snapshots(
         [str(each.path) for each in used],
         settings,
         buckets,
-        _joined(used, settings, selection, now_ms),
+        bound(_joined, used, settings, selection, now_ms),
         round(total) if selection.has_all_keys and not counts_elements else None,
         [*damage, *gaps] if gaps else [],
         notes,

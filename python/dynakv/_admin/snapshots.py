@@ -5,10 +5,17 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Sequence
+from typing import cast
 
 from dynakv import _core
 from dynakv._common.arguments import utf8
-from dynakv._common.exceptions import AuthError, ConfigError, DynakvError, NoNodesAvailable
+from dynakv._common.exceptions import (
+    AuthError,
+    BatchError,
+    ConfigError,
+    DynakvError,
+    NoNodesAvailable,
+)
 from dynakv._core import Member
 from dynakv._data.connection import Connection
 
@@ -30,7 +37,7 @@ def probe(
 
 def make_snapshots(
     connection: Connection, members: Sequence[Member], name: str | None, timeout: float
-) -> dict[str, str | DynakvError]:
+) -> dict[str, str]:
     """Ask all members for a snapshot; see `Admin.backup`."""
     chosen = time.strftime("%Y-%m-%dT%H%M%SZ", time.gmtime()) if name is None else name
     folder = utf8("a backup's name", chosen)
@@ -50,7 +57,13 @@ def make_snapshots(
     finally:
         for batch in pending.values():
             batch.cancel()
-    return {member.name: outcomes[member.name] for member in members}
+    results = {member.name: outcomes[member.name] for member in members}
+    for node, error in results.items():
+        if isinstance(error, DynakvError):
+            count = sum(isinstance(each, DynakvError) for each in results.values())
+            message = f"{count} of {len(results)} nodes made no snapshot; {node}: {error.message}"
+            raise BatchError(message, results=results) from error
+    return cast("dict[str, str]", results)
 
 
 def _await_snapshots(

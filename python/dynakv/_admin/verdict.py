@@ -1,51 +1,38 @@
-"""How a cluster is, in the words of a node's page (node/http/live_page_health.cc)."""
+"""The cluster's health, from the findings of its nodes (node/observe/health_findings.h)."""
 
 from __future__ import annotations
 
-import math
-import time
 from collections.abc import Sequence
 
-from dynakv._admin.clock_health import wrong_clocks
+from dynakv import _core
 from dynakv._admin.sick_nodes import symptoms
 from dynakv._common.reading import by_name
 from dynakv._common.tables import ShownAsTable
 from dynakv._server.status import NodeStatus, state_in_words
 
-_CERTIFICATE_S_MIN = 14 * 86_400
-_FAULTS = ("node.corrupt_files", "node.disk_full", "node.store_background_errors")
+_NEEDS_ATTENTION, _DEGRADED = 1, 2
 
 
-def _is_degraded(node: NodeStatus) -> bool:
-    if node.state == "down":
-        return not node.seen_by_peers
-    members = (peer for peer in node.peers if peer.in_layout)
-    if any(peer.state != "alive" or not peer.connected for peer in members):
-        return True
-    return not node.ready or any(node.counters.get(name) for name in _FAULTS)
+def other_findings(nodes: Sequence[NodeStatus]) -> list[str]:
+    """Return the findings that the reports on members and disks do not cover."""
 
+    def about(*subjects: str) -> list[str]:
+        texts = (text for node in nodes for _, its, text in node.findings if its in subjects)
+        return [text[0].lower() + text[1:] for text in texts]
 
-def _needs_attention(node: NodeStatus) -> bool:
-    expiry = node.counters.get("node.certificate_expiry") or math.inf
-    is_short = bool(node.counters.get("node.disk_low")) or expiry - time.time() < _CERTIFICATE_S_MIN
-    return is_short or node.recovering or node.seen_by_peers
+    # A clock that is known to be wrong explains the skew that the other nodes see.
+    return [*(about("clock") or about("skew")[:1]), *about("storage", "certificate")]
 
 
 def verdict(nodes: Sequence[NodeStatus], *, has_warnings: bool = False) -> str:
     """Return a sentence on the cluster's health, and one that counts the nodes that are up."""
-    if any(map(_is_degraded, nodes)):
-        words = "is degraded"
-    elif (
-        has_warnings
-        or any(symptoms(nodes).values())
-        or any(map(_needs_attention, nodes))
-        or wrong_clocks(nodes)
-    ):
-        words = "needs attention"
-    else:
-        words = "is healthy"
+    levels = [_NEEDS_ATTENTION if has_warnings else 0]
+    for node in nodes:
+        levels += [level for level, _, _ in node.findings]
+        if node.state == "down":
+            levels.append(_NEEDS_ATTENTION if node.seen_by_peers else _DEGRADED)
     up = sum(node.state == "up" or node.seen_by_peers for node in nodes)
-    return f"The cluster {words}. {up} of {len(nodes)} nodes are up"
+    return f"{_core.verdicts[max(levels)]}. {up} of {len(nodes)} nodes are up"
 
 
 class Statuses(ShownAsTable, list[NodeStatus]):

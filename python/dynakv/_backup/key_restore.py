@@ -112,12 +112,13 @@ class _Stage:
         finish()
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class _Written:
     bucket: _Bucket
     keys: list[bytes]
     sibling_counts: list[int]
     size: int
+    merge: Pending[Record, _core.Wrote | DynakvError]
 
 
 class _MissingPartError(Exception):
@@ -153,6 +154,7 @@ class KeyRestore:
         self._buckets: dict[bytes, _Bucket] = {}
         self._reading, self._merging, self._checking = _Stage(), _Stage(), _Stage()
         self._settling: deque[tuple[float, _Written]] = deque()
+        self._uncounted: set[_Written] = set()
         self._overwrite = overwrite
         self._loaders: dict[bytes, ContainerLoader] = {}
         self.counts = Counts()
@@ -174,6 +176,11 @@ class KeyRestore:
             raise
         self._finish_writes()
         report(self.counts.keys)
+
+    def done_count(self) -> int:
+        """Return how many keys a failed run has handled, including those that it did not check."""
+        merged = ({key for _, key, _ in each.merge.succeeded()} for each in self._uncounted)
+        return self.counts.keys + sum(map(len, merged))
 
     def _without_containers(
         self, records: Iterable[Record], report: Callable[[int], None]
@@ -274,9 +281,10 @@ class KeyRestore:
         if self._dry_run:
             self.counts.would_restore(bucket.name, plan["restored"])
         elif plan["restored"]:
-            written = _Written(bucket, plan["restored"], plan["sibling_counts"], size)
-            merge = self._requests.merge(plan["merges"]) if plan["merges"] else None
-            self._merging.add(size, partial(self._finish_merge, written, merge))
+            merge = self._requests.merge(plan["merges"])
+            written = _Written(bucket, plan["restored"], plan["sibling_counts"], size, merge)
+            self._uncounted.add(written)
+            self._merging.add(size, partial(self._finish_merge, written))
 
     def _put_largest(self, plan: _core._RestorePlan, key: bytes, context: _core.Context) -> None:
         """Write the key's values that no merge can carry, and take them out of the plan."""
@@ -287,20 +295,20 @@ class KeyRestore:
             plan["skipped"].append(plan["restored"].pop())
             plan["sibling_counts"].pop()
 
-    def _finish_merge(
-        self, written: _Written, merge: Pending[Record, _core.Wrote | DynakvError] | None
-    ) -> None:
-        outcomes = merge.wait() if merge is not None else []
+    def _finish_merge(self, written: _Written) -> None:
+        outcomes = written.merge.wait()
         if written.bucket.conflict == "strong":  # its merges are conditional
-            asked = merge.items if merge is not None else ()
-            pairs = zip(asked, outcomes, strict=True)
-            lost = [key for (_, key, _), it in pairs if isinstance(it, DynakvError)]
-            self.counts.skip(written.bucket.name, lost)
-            self.counts.restored += len(written.keys) - len(lost)
+            pairs = zip(written.merge.items, outcomes, strict=True)
+            self._count(written, [key for (_, key, _), it in pairs if isinstance(it, DynakvError)])
         elif written.bucket.conflict == "lww":  # a concurrent write wins by its timestamp
-            self.counts.restored += len(written.keys)
+            self._count(written, [])
         else:
             self._settling.append((self._requests.connection.now() + SETTLE_S, written))
+
+    def _count(self, written: _Written, skipped: list[bytes]) -> None:
+        self._uncounted.remove(written)
+        self.counts.skip(written.bucket.name, skipped)
+        self.counts.restored += len(written.keys) - len(skipped)
 
     def _check_settled(self) -> None:
         now = self._requests.connection.now()
@@ -316,5 +324,4 @@ class KeyRestore:
         retractions = self._writes.retractions(name, (keys, written.sibling_counts), read.wait())
         if retractions:
             self._requests.merge(retractions).wait()
-            self.counts.skip(name, [key for _, key, _ in retractions])
-        self.counts.restored += len(keys) - len(retractions)
+        self._count(written, [key for _, key, _ in retractions])

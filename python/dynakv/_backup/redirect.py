@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 from dynakv import _core
 from dynakv._backup.elements import Part
-from dynakv._backup.format import Properties, Record, Settings
+from dynakv._backup.format import Record, Settings
 from dynakv._backup.source import Source
 from dynakv._common.escapes import quoted
 from dynakv._common.item_keys import KeyName, bucket_of, is_item_keyspace
@@ -18,26 +18,22 @@ _TYPED = ("crdt", "strong")
 _NAMED_MAX = 5
 
 
-def losses(source: Properties, target: Properties) -> list[str]:
-    """Say what a bucket with the target's conflict policy cannot keep of one with the source's.
+@dataclass
+class _Keys:
+    """Counts keys, and names the first few."""
 
-    Examples
-    --------
-    >>> losses({"conflict": "siblings"}, {"conflict": "crdt"})
-    ['a key with siblings keeps only the one that was written last']
-    >>> losses({"conflict": "lww"}, {"conflict": "strong"})
-    []
-    """
-    lost = []
-    if source["conflict"] == "siblings" != target["conflict"]:
-        lost.append("a key with siblings keeps only the one that was written last")
-    if source["conflict"] in _TYPED and target["conflict"] not in _TYPED:
-        lost.append("counters become plain values, and sets and maps are left out")
-    if target["conflict"] == "lww" != source["conflict"]:
-        lost.append("collections are left out")
-    if source.get("single_partition") and not target.get("single_partition"):
-        lost.append("Redis sets, hashes, lists, sorted sets and streams are left out")
-    return lost
+    count: int = 0
+    names: list[str] = field(default_factory=list)
+
+    def add(self, keyspace: bytes, key: bytes) -> None:
+        self.count += 1
+        if len(self.names) < _NAMED_MAX:
+            parts = KeyName.from_stored(keyspace, key)[1:]
+            self.names.append("/".join(map(quoted, filter(None, parts))))
+
+    def __str__(self) -> str:
+        more = ", ..." if self.count > len(self.names) else ""
+        return f"{counted(self.count, 'key')}: {', '.join(self.names)}{more}"
 
 
 class Redirect:
@@ -60,27 +56,24 @@ class Redirect:
             bucket in source.settings.buckets
             or self._from["conflict"] != present.defaults["conflict"]
         )
-        self._left_out: list[str] = []
-        self._left_out_count = 0
+        self._left_out, self._reduced = _Keys(), _Keys()
 
     @property
-    def warnings(self) -> list[str]:
-        """What the target's conflict policy loses."""
-        target = f"bucket {name_from(self._target)!r} has conflict={self._to['conflict']!r}"
-        if self._to["conflict"] == self._from["conflict"]:
-            target += " without single_partition"
-        return [f"{target}, so {each}" for each in losses(self._from, self._to)]
+    def may_lose(self) -> bool:
+        """Whether the source can have data that the target's conflict policy cannot hold."""
+        old, new = self._from["conflict"], self._to["conflict"]
+        return (
+            (old != new and (old == "siblings" or new == "lww"))
+            or (old in _TYPED and new not in _TYPED)
+            or bool(self._from.get("single_partition") and not self._to.get("single_partition"))
+        )
 
     @property
     def missing(self) -> list[str]:
-        """The keys so far that the target cannot hold."""
-        if not self._left_out:
-            return []
-        more = ", ..." if self._left_out_count > len(self._left_out) else ""
-        return [
-            f"bucket {name_from(self._target)!r} cannot hold "
-            f"{counted(self._left_out_count, 'key')}: {', '.join(self._left_out)}{more}"
-        ]
+        """What the target cannot hold of the records that were read last."""
+        target = f"bucket {name_from(self._target)!r} has conflict={self._to['conflict']!r}"
+        losses = ("cannot hold", self._left_out), ("keeps only the last sibling of", self._reduced)
+        return [f"{target}, and {verb} {keys}" for verb, keys in losses if keys.count]
 
     def source(self) -> Source:
         """Return a source with only the target, and without users and defaults of its own."""
@@ -91,12 +84,12 @@ class Redirect:
             self._source,
             settings=replace(self._present, buckets=buckets, users={}),
             buckets={self._target},
-            records=self._records(),
-            notes=[*self._source.notes, *self.warnings],
+            records=self._records,
         )
 
     def _records(self) -> Iterator[Record]:
-        for keyspace, key, saved in self._source.records:
+        self._left_out, self._reduced = _Keys(), _Keys()
+        for keyspace, key, saved in self._source.records():
             part = Part.of(saved) if self._from.get("single_partition") else None
             if part is not None:
                 stored = saved if self._to.get("single_partition") else None
@@ -106,13 +99,10 @@ class Redirect:
                 stored = saved
             else:
                 now_ms = int(self._wall_clock() * 1000)
-                stored = _core.convert_stored(self._to["conflict"], saved, now_ms)
+                stored, is_reduced = _core.convert_stored(self._to["conflict"], saved, now_ms)
+                if is_reduced:
+                    self._reduced.add(keyspace, key)
             if stored is not None:
                 yield self._target + keyspace.removeprefix(bucket_of(keyspace)), key, stored
             elif part is None or part.offset == 0:
-                self._leave_out(KeyName.from_stored(keyspace, key))
-
-    def _leave_out(self, name: KeyName) -> None:
-        self._left_out_count += 1
-        if len(self._left_out) < _NAMED_MAX:
-            self._left_out.append("/".join(map(quoted, filter(None, name[1:]))))
+                self._left_out.add(keyspace, key)

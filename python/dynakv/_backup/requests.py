@@ -32,14 +32,25 @@ class Pending(Generic[Item, Outcome]):
     ) -> None:
         self._requests, self.items, self._start, self._take = requests, items, start, take
         self._batch = start(items)
+        self._outcomes: list[Any] | None = None
+
+    def _so_far(self) -> list[Any]:
+        if self._outcomes is None:
+            self._batch.wait()
+            self._outcomes = self._take(self._batch)
+        return self._outcomes
+
+    def succeeded(self) -> list[Item]:
+        """Return the items whose requests have succeeded, and repeat none of the others."""
+        pairs = zip(self.items, self._so_far(), strict=True)
+        return [item for item, outcome in pairs if not isinstance(outcome, DynakvError)]
 
     def wait(self) -> list[Outcome]:
         """Return the outcomes, or raise an error that is permanent or outlasts the timeout.
 
         A failed condition is an outcome.
         """
-        self._batch.wait()
-        outcomes = self._take(self._batch)
+        outcomes = self._so_far()
         if not any(issubclass(kind, DynakvError) for kind in set(map(type, outcomes))):
             return outcomes
         deadline, backoff = self._requests.connection.now() + self._requests.timeout, _BACKOFF_S

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain
 
@@ -56,8 +56,8 @@ class Source:
     settings: Settings
     buckets: set[bytes]
     """Those that have keys."""
-    records: Iterator[Record]
-    """Each key once, or in consecutive parts."""
+    records: Callable[[], Iterator[Record]]
+    """Reads them from the beginning: each key once, or in consecutive parts."""
     total: int | None
     """An estimate of the number of records."""
     missing: Sequence[str]
@@ -87,10 +87,11 @@ def open_backup(
     if missing and not partial:
         kind = ConfigError if backup.is_resumable else CorruptionError
         raise kind(f"the backup {where} is incomplete: {some_of(missing)}. {PARTIAL_ADVICE}")
-    pages = (page for chunk in chunks for page in _pages_of(backup, chunk.file))
-    records: Iterator[Record] = chain.from_iterable(pages)
-    if not selection.has_all_keys:
-        records = (record for record in records if selection.has_key(*record[:2]))
+
+    def records() -> Iterator[Record]:
+        every = chain.from_iterable(page for chunk in chunks for page in backup.read(chunk.file)[1])
+        return every if selection.has_all_keys else (r for r in every if selection.has_key(*r[:2]))
+
     notes = [f"the backup began at {manifest.started_at:%Y-%m-%d %H:%M:%S} UTC"]
     notes += [f"the newer backup {each} is unfinished, and was not used" for each in newer]
     return Source(
@@ -102,10 +103,6 @@ def open_backup(
         missing,
         notes,
     )
-
-
-def _pages_of(backup: StoredBackup, file: str) -> Iterator[list[Record]]:
-    yield from backup.read(file)[1]
 
 
 def _unfinished(backup: StoredBackup, manifest: Manifest) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 from dynakv._backup.format import (
     MANIFEST_FILE,
@@ -32,24 +32,16 @@ from dynakv._common.exceptions import ConfigError, CorruptionError, DynakvError
 from dynakv._data.requests import reworded
 
 CHUNK_BYTES = 4 << 20
-# Less than the interval of a daily schedule, whose next run should save that day's data.
-RESUME_AGE_MAX = timedelta(hours=12)
 
 
 @contextmanager
 def claim_backup(
     store: BackupStore, name: str | None, cluster: str, *, resume: bool
 ) -> Iterator[StoredBackup]:
-    """Lock the folder to write to: that of an interrupted backup, or a new one."""
-    existing = store._backups(skip_denied=True)
+    """Lock the folder to write to: a new one, or that of the interrupted backup with this name."""
+    store._folder.folders()  # first, as it gives the clearest errors
     if store._itself().exists:
         raise ConfigError(f"{store.location} is itself a backup; give the location that holds it")
-    if name is None and resume and (interrupted := _interrupted(existing, cluster)):
-        with interrupted.folder.lock() as is_held:
-            backup = StoredBackup(interrupted.name, interrupted.folder)
-            if is_held and backup.is_resumable:
-                yield backup
-                return
     if name is None:
         name = f"{datetime.now(UTC):%Y-%m-%dT%H%M%SZ}-{secrets.token_hex(3)}"
     folder = store._folder.child(check_backup_name(name))
@@ -62,15 +54,6 @@ def claim_backup(
             yield backup
         finally:
             folder.remove_if_empty()
-
-
-def _interrupted(backups: Sequence[StoredBackup], cluster: str) -> StoredBackup | None:
-    """Return the cluster's newest backup, if it is unfinished and recent."""
-    for backup in reversed(backups):
-        if backup.manifest and backup.manifest.settings.cluster == cluster:
-            is_recent = datetime.now(UTC) - backup.manifest.started_at < RESUME_AGE_MAX
-            return backup if backup.is_resumable and is_recent else None
-    return None
 
 
 def _check_writable(backup: StoredBackup, cluster: str, *, resume: bool) -> None:
@@ -151,9 +134,12 @@ def write_backup(
             started, warnings=all_warnings, finished_at=datetime.now(UTC), chunks=chunks
         )
         backup.folder.write(MANIFEST_FILE, encode_manifest(final))
-    except DynakvError as error:
-        advice = f"The backup {backup.name} is incomplete; run it again to resume"
-        raise reworded(error, f"{error.message}. {advice}") from None
+    except BaseException as error:
+        advice = f"The backup is incomplete; to resume it, run it again with the name {backup.name}"
+        if isinstance(error, DynakvError):
+            raise reworded(error, f"{error.message}. {advice}") from None
+        error.add_note(advice)
+        raise
     info = StoredBackup(backup.name, backup.folder).info()
     if info.state != "complete":
         raise CorruptionError(f"{info.location} cannot be read back: {some_of(info.problems)}")

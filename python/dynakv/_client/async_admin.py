@@ -13,7 +13,6 @@ from dynakv._admin.backup_admin import Backups, Location
 from dynakv._admin.bucket_changes import (
     Steps,
     accept_loss,
-    change_bucket,
     check_patience,
     create_bucket,
     newest_layout,
@@ -21,6 +20,7 @@ from dynakv._admin.bucket_changes import (
 )
 from dynakv._admin.bucket_clears import Clearing, ClearResult
 from dynakv._admin.bucket_stats import BucketStats, bucket_stats
+from dynakv._admin.growth import change_properties
 from dynakv._admin.member_changes import (
     begin_change,
     database_shares,
@@ -52,7 +52,6 @@ from dynakv._core import Layout
 from dynakv._data.connection import Connection
 from dynakv._data.loop import Wakeup
 from dynakv._data.requests import BucketProperties
-from dynakv._server.config import BucketChanges
 from dynakv._server.status import NodeStatus, Placement, members_near, node_statuses, placement
 
 
@@ -100,10 +99,12 @@ class AsyncAdmin:
         )
 
     async def set_bucket(
-        self, name: str, *, timeout: Seconds = 10.0, **properties: str | int
+        self, name: str, *, force: bool = False, timeout: Seconds = 10.0, **properties: str | int
     ) -> Layout:
         """Change the properties of a bucket; see `Admin.set_bucket`."""
-        return await self._change(name, properties, timeout)
+        return await self._run(
+            change_properties(self.layout, name, properties, force=force), timeout
+        )
 
     async def drop_bucket(
         self,
@@ -139,9 +140,13 @@ class AsyncAdmin:
         """Make the counts of a strong Redis database agree with its data; see `Admin.recount`."""
         return await self._run(recount(self.layout, name, dry_run=dry_run), timeout)
 
-    async def set_defaults(self, *, timeout: Seconds = 10.0, **properties: str | int) -> Layout:
+    async def set_defaults(
+        self, *, force: bool = False, timeout: Seconds = 10.0, **properties: str | int
+    ) -> Layout:
         """Change the default bucket properties; see `Admin.set_defaults`."""
-        return await self._change(None, properties, timeout)
+        return await self._run(
+            change_properties(self.layout, None, properties, force=force), timeout
+        )
 
     async def plan(
         self,
@@ -152,6 +157,7 @@ class AsyncAdmin:
         capacity: Mapping[str, float] | None = None,
         zone: Mapping[str, str] | None = None,
         dead: Iterable[str] = (),
+        n: int | None = None,
         timeout: Seconds = 1.0,
     ) -> Plan:
         """Plan a membership change; see `Admin.plan`."""
@@ -167,13 +173,18 @@ class AsyncAdmin:
             capacity=capacity,
             zone=zone,
             dead=dead,
+            n=n,
         )
 
     async def commit(
         self, planned: Plan, *, force: bool = False, timeout: Seconds = 10.0
     ) -> Layout:
         """Start a planned membership change; see `Admin.commit`."""
-        return await self._run(begin_change(self.layout, planned, force=force), timeout)
+        layout = await self._run(begin_change(self.layout, planned, force=force), timeout)
+        if not planned._raises_n:
+            return layout
+        work = partial_call(Admin(self._client._connection)._raise_n, planned, timeout)
+        return await run_cancellable(self._client._wakeup, work, None)
 
     async def give_up(self, *, timeout: Seconds = 10.0) -> Layout:
         """Cancel the change in progress; see `Admin.give_up`."""
@@ -284,9 +295,7 @@ class AsyncAdmin:
         """Generate and return a password for a user; see `Admin.new_password`."""
         return await self._run(change_password(self.layout, user), timeout)
 
-    async def backup(
-        self, name: str | None = None, *, timeout: Seconds = 600.0
-    ) -> dict[str, str | DynakvError]:
+    async def backup(self, name: str | None = None, *, timeout: Seconds = 600.0) -> dict[str, str]:
         """Have every node make a snapshot of its store; see `Admin.backup`."""
         admin = Admin(self._client._connection)
         return await self._client._wakeup.run_blocking(lambda: admin.backup(name, timeout=timeout))
@@ -297,6 +306,7 @@ class AsyncAdmin:
         name: str | None = None,
         *,
         resume: bool = True,
+        partial: bool = False,
         timeout: Seconds = 10.0,
         on_progress: OnProgress | None = None,
     ) -> BackupInfo:
@@ -305,7 +315,9 @@ class AsyncAdmin:
         It runs in a thread, which also calls `on_progress`. Cancelling the task interrupts it.
         """
         admin = Admin(self._client._connection)
-        work = partial_call(admin.backup_to, location, name, resume=resume, timeout=timeout)
+        work = partial_call(
+            admin.backup_to, location, name, resume=resume, partial=partial, timeout=timeout
+        )
         return await run_cancellable(self._client._wakeup, work, on_progress)
 
     async def restore(
@@ -414,11 +426,6 @@ class AsyncAdmin:
         except StopIteration as end:
             result: Result = end.value
             return result
-
-    async def _change(
-        self, name: str | None, properties: BucketChanges, timeout: Seconds
-    ) -> Layout:
-        return await self._run(change_bucket(self.layout, name, properties, is_new=False), timeout)
 
     async def _first_contact(self) -> None:
         connection, wakeup = self._client._connection, self._client._wakeup

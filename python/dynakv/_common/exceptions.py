@@ -262,6 +262,7 @@ class QuorumTimeout(QuorumError):
 class BatchError(DynakvError):
     """Some items of a `Bucket.get_many`, `Bucket.put_many` or `Bucket.delete_many` failed.
 
+    `Admin.backup` raises it too, with the nodes as items.
     Every item was tried, and the first error is the ``__cause__``. `in_doubt` is true if any write
     was or may have been applied. Repeat the items whose entry in `results` is a retryable error.
 

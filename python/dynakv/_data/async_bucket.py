@@ -21,7 +21,7 @@ from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Context
 from dynakv._data import many
-from dynakv._data.async_results import AsyncResults, Steps
+from dynakv._data.async_results import AsyncResults
 from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.conditions import context_and_condition, precondition
 from dynakv._data.flows import of_caller
@@ -30,7 +30,8 @@ from dynakv._data.kept_fields import kept_value
 from dynakv._data.locks import AsyncLock
 from dynakv._data.loop import Wakeup
 from dynakv._data.ranges import CollectionBase, Range, partition_keys
-from dynakv._data.requests import ATTEMPTS, PART, STRONG_ATTEMPTS, BucketBase, Scan
+from dynakv._data.requests import ATTEMPTS, PART, STRONG_ATTEMPTS, BucketBase
+from dynakv._data.scans import Scan, scan_steps
 from dynakv._data.transactions import AsyncTransaction, transact_async
 from dynakv._data.update import Update, UpdateTtl
 from dynakv._data.watch import AsyncChanges, Watch
@@ -292,19 +293,8 @@ class AsyncKeyOperations(BucketBase[V]):
         merged = self._merged(options)
         bucket = self._in_current_flow()
         scan = Scan(encode_key(prefix), page_size, merged, only_siblings=siblings)
-        return AsyncResults(self._wakeup, bucket._scan(scan, self._place_behind(after)))
-
-    def _scan(self, scan: Scan, place: bytes) -> Steps[GetResult[V]]:
-        while True:
-            page = self._start_scan(scan, place, self._wakeup.next_tag())
-            yield page
-            keys, place = page.take_scan()
-            if keys:
-                values = self._start_peek(keys, scan.options._of_owners, self._wakeup.next_tag())
-                yield values
-                yield from self._existing(scan, keys, values)
-            if not place:
-                return
+        steps = scan_steps(bucket, scan, self._place_behind(after), self._wakeup.next_tag)
+        return AsyncResults(self._wakeup, steps)
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r}>"

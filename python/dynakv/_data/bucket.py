@@ -9,17 +9,18 @@ from typing import TypeVar, Unpack, cast
 from dynakv._common.arguments import Key, Seconds
 from dynakv._common.item_keys import KeyName, item_keyspace
 from dynakv._common.options import OptionArguments
-from dynakv._core import Batch, Got
+from dynakv._core import Got
 from dynakv._data.connection import no_tag
 from dynakv._data.key_operations import KeyOperations
 from dynakv._data.locks import Lock
 from dynakv._data.ranges import CollectionBase, Range, may_have_items, partition_keys
 from dynakv._data.requests import PART, STRONG_ATTEMPTS
+from dynakv._data.scans import Scan, items_of, scan_steps
+from dynakv._data.strong_requests import results_of
 from dynakv._data.transactions import Transaction, transact
 from dynakv._values.results import GetResult
 
 V = TypeVar("V")
-D = TypeVar("D")
 R = TypeVar("R")
 
 
@@ -57,7 +58,7 @@ class Bucket(KeyOperations[V]):
 
         Like `scan`, this is not a snapshot and visits the whole cluster.
         """
-        return _waited(partition_keys(self, self._merged(options), no_tag))
+        return results_of(partition_keys(self, self._merged(options), no_tag))
 
     def lock(
         self,
@@ -106,14 +107,12 @@ class Bucket(KeyOperations[V]):
         if not may_have_items(self._connection, self._name, self._time(self._options)):
             return
         if self.properties.conflict != "strong":
-            items: KeyOperations[V] = KeyOperations.__new__(KeyOperations)
-            items._become(self, self._codec)
-            items._name = item_keyspace(self._name)
-            yield from items.scan(after=after)
+            items, scan = items_of(self), Scan(b"", PART, self._options)
+            yield from results_of(scan_steps(items, scan, items._place_behind(after), no_tag))
             return
         # Only the proposer of a strong collection is sure to have all its items.
         _, first, sort_key = KeyName.from_stored(item_keyspace(self._name), after or b"")
-        others = _waited(partition_keys(self, self._options, no_tag, first or None))
+        others = results_of(partition_keys(self, self._options, no_tag, first or None))
         for name in itertools.chain([first] if first else [], others):
             collection = self.collection(name)
             for found in collection.range(after=sort_key if name == first else None):
@@ -175,7 +174,7 @@ class Collection(CollectionBase[V], KeyOperations[V]):
         """
         wanted = Range(reverse=reverse, limit=limit, page_size=page_size)
         wanted = wanted.within(start, stop, prefix, after)
-        return _waited(self._items(wanted, self._merged(options), no_tag))
+        return results_of(self._items(wanted, self._merged(options), no_tag))
 
     def transact(
         self,
@@ -239,7 +238,7 @@ class Collection(CollectionBase[V], KeyOperations[V]):
         1
         """
         wanted = Range().within(start, stop, prefix)
-        return max(_waited(self._deletions(wanted, self._merged(options), no_tag)), default=0)
+        return max(results_of(self._deletions(wanted, self._merged(options), no_tag)), default=0)
 
     def scan(
         self,
@@ -252,13 +251,4 @@ class Collection(CollectionBase[V], KeyOperations[V]):
     ) -> Iterator[GetResult[V]]:
         """Iterate over the items in ascending order, with the arguments of `Bucket.scan`."""
         wanted = Range(page_size=page_size).within(prefix=prefix, after=after)
-        return _waited(self._items(wanted, self._merged(options), no_tag, siblings=siblings))
-
-
-def _waited(steps: Iterator[Batch | D]) -> Iterator[D]:
-    """Wait for each batch among the steps, and yield the results."""
-    for step in steps:
-        if isinstance(step, Batch):
-            step.wait()
-        else:
-            yield step
+        return results_of(self._items(wanted, self._merged(options), no_tag, siblings=siblings))

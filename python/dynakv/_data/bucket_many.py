@@ -14,8 +14,9 @@ from dynakv._common.options import OptionArguments
 from dynakv._data import many
 from dynakv._data.conditions import precondition
 from dynakv._data.connection import no_tag
-from dynakv._data.requests import PART, BucketBase, Scan
-from dynakv._data.strong_requests import waited
+from dynakv._data.requests import PART, BucketBase
+from dynakv._data.scans import Scan, scan_steps
+from dynakv._data.strong_requests import results_of, waited
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult
 
@@ -152,8 +153,10 @@ class BucketMany(BucketBase[V]):
             The number of keys examined per page, from 1 to 256. Lower it if you need only a few
             results or the values are large.
         siblings : bool
-            Return only keys with several concurrent values. Every key is still read, because
-            siblings may become visible only when replicas are compared.
+            Return only keys with several concurrent values, and then such items of collections;
+            see `GetResult.collection`. For items, `prefix` selects partition keys, and `after` has
+            no effect. Every key is still read, because siblings may become visible only when
+            replicas are compared.
 
         Raises
         ------
@@ -169,19 +172,7 @@ class BucketMany(BucketBase[V]):
         """
         merged = self._merged(options)
         scan = Scan(encode_key(prefix), page_size, merged, only_siblings=siblings)
-        return self._scan(scan, self._place_behind(after))
-
-    def _scan(self, scan: Scan, place: bytes) -> Iterator[GetResult[V]]:
-        while True:
-            page = self._start_scan(scan, place, 0)
-            page.wait()
-            keys, place = page.take_scan()
-            if keys:
-                values = self._start_peek(keys, scan.options._of_owners, 0)
-                values.wait()
-                yield from self._existing(scan, keys, values)
-            if not place:
-                return
+        return results_of(scan_steps(self, scan, self._place_behind(after), no_tag))
 
     def _delete_scanned(self, results: Iterator[GetResult[V]]) -> Iterator[bytes]:
         """Delete the values that a scan returned, in batches, and yield each deleted key."""

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from dynakv import _core
-from dynakv._common.arguments import Key, check_number, checked_value, encode_key
+from dynakv._common.arguments import Key, checked_value, encode_key
 from dynakv._common.exceptions import (
     ClosedError,
     ConditionFailed,
@@ -87,19 +87,6 @@ class BucketProperties:
     sloppy: bool
     read_repair: ReadRepair
     single_partition: bool = False
-
-
-@dataclass(frozen=True)
-class Scan:
-    """What all pages of a scan have in common."""
-
-    prefix: bytes
-    page_size: int
-    options: RequestOptions
-    only_siblings: bool = False
-
-    def __post_init__(self) -> None:
-        check_number("page_size", self.page_size, 1, PART)
 
 
 def all_buckets(listed: Iterable[bytes], layout: _core.Layout) -> list[str]:
@@ -301,27 +288,10 @@ class BucketBase(Generic[V]):
         terms = options.write_choices, self._time(options), 0, tag, condition
         return self._connection.native.operate((self._name, self._stored_key(key)), steps, terms)
 
-    def _start_scan(self, scan: Scan, place: bytes, tag: int) -> _core.Batch:
-        question = (self._name, scan.prefix, place, scan.page_size, scan.options._r_number)
-        return self._connection.native.scan(
-            question, self._time(scan.options), tag, precedes_gets=True
-        )
-
     def _place_behind(self, key: Key | None) -> bytes:
         """Where a scan begins that goes on behind a key. An empty cursor is the beginning."""
         encoded = b"" if key is None else encode_key(key)
         return _core.place_behind(self._name, encoded) if encoded else b""
-
-    def _existing(
-        self, scan: Scan, keys: Sequence[bytes], batch: _core.Batch
-    ) -> Iterable[GetResult[V]]:
-        """Give out what a scan has found, without what was deleted meanwhile."""
-        for got in self._got_many(keys, batch):
-            if isinstance(got, DynakvError):
-                raise got
-            if got.exists and (not scan.only_siblings or got.in_conflict):
-                self._hand_over((got,))
-                yield got
 
     def _in_parts(
         self,

@@ -62,6 +62,11 @@ def _amount(amount: object) -> int:
     return number
 
 
+def digits(amount: object) -> bytes:
+    """Return the value that a counter with this number shows."""
+    return b"%d" % _amount(amount)
+
+
 def increment(amount: object) -> list[Step]:
     return [Step(StepKind.INCREMENT, b"", b"", _amount(amount))]
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from typing import NamedTuple, TypeVar
 
 from dynakv import _core
@@ -73,6 +73,15 @@ class Page(NamedTuple):
     def of(cls, wrote: _core.Wrote, target: Target) -> Page:
         """Decode the reply to a request for this target."""
         return cls(*_core.transaction_result(wrote, target))
+
+
+def results_of(steps: Iterator[_core.Batch | R]) -> Iterator[R]:
+    """Block for each batch among the steps, and yield the results."""
+    for step in steps:
+        if isinstance(step, _core.Batch):
+            step.wait()
+        else:
+            yield step
 
 
 def waited(waits: Waits[R]) -> R:

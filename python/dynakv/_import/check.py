@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import lru_cache
 
 import dynakv
 from dynakv import (
@@ -19,8 +18,9 @@ from dynakv._backup.elements import largest_element
 from dynakv._common.expiry import as_datetime, as_milliseconds
 from dynakv._data import steps
 from dynakv._import.records import Record
+from dynakv._import.targets import Targets
 from dynakv._import.typed_json import KINDS, elements_of, steps_for
-from dynakv._import.values import ValueChoice, ValuesOf, about, is_container, joined
+from dynakv._import.values import ValueChoice, ValuesOf, about, joined
 
 __all__ = ["ImportCheck"]
 
@@ -39,12 +39,13 @@ def node_limits(client: dynakv.Client) -> dict[str, int]:
 class ImportCheck:
     """Takes the records of one key after another, and raises what writing them would raise."""
 
-    def __init__(self, client: dynakv.Client, repeated: str, values_of: ValuesOf) -> None:
-        self._client, self._values_of = client, values_of
-        self._choice = ValueChoice(client, repeated)
+    def __init__(
+        self, client: dynakv.Client, targets: Targets, repeated: str, values_of: ValuesOf
+    ) -> None:
+        self._client, self._targets, self._values_of = client, targets, values_of
+        self._choice = ValueChoice(targets, repeated, client._connection.wall_clock)
         self._limits = node_limits(client)
         self._has_users = bool(client.layout.users())
-        self._conflict = lru_cache(1)(lambda name: client.bucket(name).properties.conflict)
         self._keyspace: tuple[str, bool] | None = None
 
     def add(self, records: Iterable[Record]) -> None:
@@ -65,7 +66,7 @@ class ImportCheck:
         return amount > self._limits.get(limit, amount)
 
     def _check_keyspace(self, record: Record) -> None:
-        if record.collection and self._conflict(record.bucket) == "lww":
+        if record.collection and self._targets.kind_of(record.bucket) == "lww":
             raise ConfigError(
                 f"bucket {record.bucket!r} has conflict='lww', so it cannot hold collections"
             )
@@ -93,8 +94,8 @@ class ImportCheck:
             )
 
     def _check_value(self, record: Record) -> None:
-        has_types = self._conflict(record.bucket) in ("crdt", "strong")
-        if is_container(self._client, record):
+        has_types = self._targets.kind_of(record.bucket) not in ("siblings", "lww")
+        if self._targets.is_container(record):
             self._check_elements(record)
         elif record.is_typed:
             if (kind := KINDS[record.content_type]) in ("list", "sorted_set", "stream"):

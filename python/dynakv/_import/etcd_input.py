@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from dynakv._common.reading import counted
+from dynakv._import.doubts import Doubts
 from dynakv._import.text_input import LineError
 
 __all__ = ["etcd_entries", "looks_like_etcd"]
@@ -40,9 +40,9 @@ def _entries(line: int, fields: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 def _as_record(line: int, entry: dict[str, Any]) -> dict[str, Any]:
-    record = dict(entry)
+    record = {}
     for name in ("key", "value"):
-        encoded = record[f"{name}_base64"] = record.pop(name, "")  # etcd omits an empty value
+        encoded = record[f"{name}_base64"] = entry.get(name, "")  # etcd omits an empty value
         if not _is_base64(encoded):
             raise LineError(
                 line,
@@ -53,30 +53,27 @@ def _as_record(line: int, entry: dict[str, Any]) -> dict[str, Any]:
 
 
 def etcd_entries(
-    objects: Iterable[tuple[int, dict[str, Any]]], notify: Callable[[str], None]
+    objects: Iterable[tuple[int, dict[str, Any]]], doubts: Doubts
 ) -> Iterator[tuple[int, dict[str, Any]]]:
-    """Yield each entry with the fields of an export, and warn of what the file lacks.
+    """Yield each entry with the fields of an export, and note what the file lacks.
 
     Raises
     ------
     LineError
         An object is neither a response nor an entry.
     """
-    keys = values = leases = 0
+    keys = values = 0
     is_partial = False
     for line, fields in objects:
         is_partial = fields.get("more") is True  # of several pages, the last one decides
         for entry in _entries(line, fields):
             keys += 1
             values += "value" in entry
-            leases += entry.get("lease") not in (None, "0")
+            if entry.get("lease") not in (None, "0"):
+                what = "the key has a lease, whose TTL is not in the file"
+                doubts.add(line, what, "imported keys expire only with --ttl")
             yield line, _as_record(line, entry)
     if is_partial:
-        notify("warning: etcd has more keys than the file; run etcdctl without --limit")
+        doubts.add(0, "etcd has more keys than the file", "run etcdctl without --limit")
     if keys and not values:
-        notify("warning: all values are empty; check that etcdctl ran without --keys-only")
-    if leases:
-        notify(
-            f"warning: {counted(leases, 'key')} had a lease, whose TTL is not in the file; "
-            "imported keys expire only with --ttl"
-        )
+        doubts.add(0, "all values are empty", "run etcdctl without --keys-only")

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import base64
 import re
-import shlex
-from collections.abc import Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
@@ -23,24 +23,49 @@ def folded(name: str) -> str:
     return re.sub(r"(?<=[^\W_])[\s_-]+(?=[^\W_])", "", name.strip()).casefold()
 
 
+@lru_cache(maxsize=64)
+def _by_folded(names: tuple[str, ...]) -> Mapping[str, Sequence[str]]:
+    found = defaultdict(list)
+    for name in names:
+        found[folded(name)].append(name)
+    return dict(found)
+
+
 class Fields:
     """The fields of an object or row; a name may be spelt differently if none matches exactly."""
 
     def __init__(self, fields: Mapping[str, Any]) -> None:
         self._fields = fields
-        self._folded = {folded(name): name for name in fields}
+        self._folded = _by_folded(tuple(fields))
+        self._used: set[str] = set()
 
     def _own(self, name: str) -> Any:
-        found = name if name in self._fields else self._folded.get(folded(name))
-        return _MISSING if found is None else self._fields[found]
+        if name not in self._fields:
+            if not (names := self._folded.get(folded(name))):
+                return _MISSING
+            if len(names) > 1:
+                raise ConfigError(
+                    f"both {names[0]!r} and {names[1]!r} can mean {name!r}; rename one"
+                )
+            name = names[0]
+        self._used.add(name)
+        return self._fields[name]
+
+    def unused(self) -> list[str]:
+        """Return the fields that have content, but were never looked up."""
+        others = self._fields.keys() - self._used
+        return [it for it in self._fields if it in others and self._fields[it] not in (None, "")]
 
     def _find(self, path: str) -> Any:
         """Follow a path. Names can contain dots themselves, so the longest name is tried first."""
         value, parent = self._own(path), path
         while value is _MISSING and "." in parent:
             parent = parent.rpartition(".")[0]
+            used = set(self._used)
             if isinstance(nested := self._own(parent), dict):
-                value = Fields(nested)._find(path[len(parent) + 1 :])
+                value = (inner := Fields(nested))._find(path[len(parent) + 1 :])
+            if value is _MISSING or inner.unused():
+                self._used = used
         return value
 
     def has(self, name: str) -> bool:
@@ -73,29 +98,11 @@ class Fields:
 
     def require(self, name: str, option: str) -> None:
         if not self.has(name):
-            present = ", ".join(repr(each[:40]) for each in list(self._fields)[:20]) or "none"
-            raise ConfigError(
-                f"there is no field {name!r} (the fields are: {present}); choose another one with "
-                + option
+            present = ", ".join(
+                repr(each[:40]) + ("" if isinstance(value, str) else f" ({kind_of(value)})")
+                for each, value in list(self._fields.items())[:20]
             )
-
-    def nesting_advice(self, name: str, option: str) -> str:
-        """Return a clause that shows how to reach a nested key, or "" if nothing is nested."""
-        wanted = set(folded(name).split("."))
-        if paths := [path for path in _text_paths(self._fields) if path not in self._fields]:
-            best = max(paths, key=lambda path: len(wanted & set(folded(path).split("."))))
-            return f"; name a nested field by its path, as in {option} {shlex.quote(best[:200])}"
-        for field, value in self._fields.items():
-            if isinstance(value, list) and value and isinstance(value[0], dict):
-                query = shlex.quote(f".{field[:40]}[]")
-                return f"; if the records are in an array, extract them with jq -c {query}"
-        return ""
-
-
-def _text_paths(fields: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the path of each string or number."""
-    for name, value in fields.items():
-        if isinstance(value, dict):
-            yield from (f"{name}.{path}" for path in _text_paths(value))
-        elif isinstance(value, str):
-            yield name
+            raise ConfigError(
+                f"there is no field {name!r} (the fields are: {present or 'none'}); choose another "
+                f"one with {option}"
+            )

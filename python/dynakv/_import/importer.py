@@ -32,8 +32,9 @@ from dynakv._data.requests import PART
 from dynakv._data.size_estimate import SizeEstimate
 from dynakv._data.steps import ALWAYS, ONLY_IF_ABSENT
 from dynakv._import.records import Record
+from dynakv._import.targets import Targets
 from dynakv._import.typed_json import KINDS, elements_of, holds_same, steps_for
-from dynakv._import.values import ValueChoice, ValuesOf, about, is_container, joined
+from dynakv._import.values import ValueChoice, ValuesOf, about, joined
 
 __all__ = ["Counts", "Importer"]
 
@@ -86,7 +87,8 @@ class Importer:
         self._client, self._values_of = client, values_of
         self._loaders: dict[str, ContainerLoader] = {}
         self._condition = OVERWRITE if overwrite else IF_ABSENT
-        self._choice = ValueChoice(client, repeated)
+        self._targets = Targets(client)
+        self._choice = ValueChoice(self._targets, repeated, client._connection.wall_clock)
         self._batch: list[list[Record]] = []
         self._batch_bytes = 0
         # A refused write returns the key's present values, which may be large.
@@ -100,7 +102,7 @@ class Importer:
         if not values:
             self.counts.expired += 1
             return
-        if is_container(self._client, values[0]):
+        if self._targets.is_container(values[0]):
             self._add_container(values[0])
             return
         values = [joined(each, self._values_of) for each in values]

@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 from itertools import chain, filterfalse
 from pathlib import PurePath
 from typing import Any, NamedTuple
 
-from dynakv import ConfigError, DynakvError, json_codec
+from dynakv import BucketProperties, ConfigError, DynakvError, json_codec
 from dynakv._common.arguments import bucket_name, checked_value, encode_key
 from dynakv._common.escapes import quoted
 from dynakv._common.expiry import PERMANENT, Expiry, expiry_of, unix_milliseconds
 from dynakv._common.item_keys import encode_partition_key, encode_sort_key
 from dynakv._common.names import name_from
 from dynakv._import.backslashes import Escapes
-from dynakv._import.conversions import from_hexadecimal, padded, unwrapped_id
+from dynakv._import.conversions import HEXADECIMAL, from_hexadecimal, padded, unwrapped_id
 from dynakv._import.doubts import Doubts
 from dynakv._import.etcd_input import etcd_entries, looks_like_etcd
 from dynakv._import.fields import Fields, folded
@@ -26,12 +28,17 @@ from dynakv._import.table_input import DELIMITERS, Row, TableFormat, table_rows
 from dynakv._import.text_input import LineError
 from dynakv._import.typed_json import is_typed
 
-__all__ = ["Record", "Schema", "read_records"]
+__all__ = ["SINGLE_PARTITION", "Record", "RecordReader", "Schema", "bucket_kind"]
 
+SINGLE_PARTITION = "strong-single-partition"
+_BUCKET_KINDS = ("siblings", "lww", "crdt", "strong", SINGLE_PARTITION)
+_NUMBER = re.compile(rb"(-)?([0-9]+)(?:\.[0-9]+)?([eE][-+]?[0-9]+)?")
+_UNIX_TIME_MIN = 1e9  # the year 2001, or 31 years
 _JSON_SUFFIXES = {".json", ".jsonl", ".ndjson"}
 _TABLE_SUFFIXES = {".csv", ".tsv", ".tab"}
 _CONTENT_TYPE_BYTES_MAX = 255
 _BLANK_LINES_MAX = 1000
+_INFORMATIVE_FIELDS = ("written_at", "context")  # of an export
 
 
 class Record(NamedTuple):
@@ -54,12 +61,19 @@ class Record(NamedTuple):
     """Unless zero, identifies the further records of such a key; see `Staging.values_of`."""
     names_bucket: bool = False
     """The bucket comes from the input, and not from an option. `Staging` does not keep this."""
+    bucket_kind: str = ""
+    """Of the bucket that was exported. `Staging` does not keep this either."""
 
     @property
     def title(self) -> str:
         """The key for messages; an item's with its collection."""
         where = f" in collection {quoted(self.collection)}" if self.collection else ""
         return quoted(self.key) + where
+
+
+def bucket_kind(properties: BucketProperties) -> str:
+    """Return the word by which an export names the properties that a bucket cannot change."""
+    return SINGLE_PARTITION if properties.single_partition else properties.conflict
 
 
 def _utf8(what: str, text: str) -> bytes:
@@ -73,18 +87,18 @@ def _utf8(what: str, text: str) -> bytes:
 def _key_in(fields: Fields, name: str, option: str) -> bytes:
     key = fields.binary(name)
     if key is None:
-        try:
-            fields.require(name, option)
-            text = unwrapped_id(fields.get(name)) or fields.text(name)
-        except ConfigError as error:
-            raise ConfigError(error.message + fields.nesting_advice(name, option)) from None
-        key = _utf8("key", text)
+        fields.require(name, option)
+        if isinstance(nested := fields.get(name), dict) and unwrapped_id(nested) is None:
+            inner = ", ".join(repr(f"{name}.{each[:40]}") for each in list(nested)[:20])
+            raise ConfigError(f"the key ({name!r}) is an object; its fields are: {inner or 'none'}")
+        key = _utf8("key", unwrapped_id(nested) or fields.text(name))
     if not key:
         raise ConfigError(f"the key ({name!r}) is empty or null")
     return key
 
 
 def _expiry_in(fields: Fields) -> Expiry | None:
+    ttl = fields.text("ttl").strip()
     if text := fields.text("expires_at").strip():
         try:
             moment = datetime.fromisoformat(text)
@@ -96,19 +110,25 @@ def _expiry_in(fields: Fields) -> Expiry | None:
                 "2030-01-31T12:00:00Z"
             )
         return Expiry(at_ms=unix_milliseconds(moment))
-    if text := fields.text("ttl").strip():
+    if ttl:
         try:
-            seconds = float(text)
+            seconds = float(ttl)
         except ValueError:
-            raise ConfigError(f"'ttl' is {text[:40]!r}; use seconds, such as 90 or 0.5") from None
+            raise ConfigError(f"'ttl' is {ttl[:40]!r}; use seconds, such as 90 or 0.5") from None
         return PERMANENT if seconds in (0, -1) else expiry_of(seconds, None)  # as other stores do
     return None
 
 
+def _bucket_kind_in(fields: Fields) -> str:
+    if (kind := fields.text("bucket_kind")) and kind not in _BUCKET_KINDS:
+        raise ConfigError(f"'bucket_kind' is {kind[:40]!r}; use one of {', '.join(_BUCKET_KINDS)}")
+    return kind
+
+
 def _part_in(fields: Fields) -> tuple[int, int, int] | None:
-    elements = fields.get("elements")
     if fields.has_any_form("value") or not (fields.has("offset") or fields.has("total")):
         return None
+    elements = fields.get("elements")
     numbers = fields.text("offset"), fields.text("total")
     if not isinstance(elements, list) or not all(re.fullmatch("[0-9]{1,18}", n) for n in numbers):
         raise ConfigError("a part of a key needs the array 'elements', 'offset' and 'total'")
@@ -154,7 +174,7 @@ class Schema:
             return "partition_key", "sort_key"
         return self.collection, self.key
 
-    def record(self, line: int, given: Mapping[str, Any]) -> Record:
+    def record(self, line: int, given: Mapping[str, Any], fields: Fields) -> Record:
         """Return the record in an object or row.
 
         Raises
@@ -162,7 +182,6 @@ class Schema:
         LineError
             A field is missing, or cannot be stored.
         """
-        fields = Fields(given)
         try:
             collection, key = self._keys(fields)
             value, content_type = self._value(fields, given)
@@ -191,6 +210,7 @@ class Schema:
                 expiry or self.expiry,
                 _part_in(fields) if is_data_type else None,
                 names_bucket=bool(own_bucket),
+                bucket_kind="" if self.is_foreign else _bucket_kind_in(fields),
             )
         except DynakvError as error:
             cause = error.message
@@ -252,69 +272,102 @@ def _detect_format(file: str, pieces: Iterator[str]) -> tuple[str, Iterator[str]
     return "json" if is_json or suffixes & _JSON_SUFFIXES else "csv", chain(start, pieces)
 
 
-def read_records(
-    file: str,
-    pieces: Iterator[str],
-    schema: Schema,
-    *,
-    kind: str,
-    delimiter: str | None,
-    quotes: bool,
-    notify: Callable[[str], None],
-    backslash_escapes: bool = False,
-) -> Iterator[Record]:
-    """Yield the records of a text whose `kind` is a value of --format.
+@dataclass
+class RecordReader:
+    """Reads the files of one import. `kind` is a value of --format."""
 
-    `notify` is told of skipped lines and of doubtful records.
+    schema: Schema
+    doubts: Doubts
+    kind: str = "auto"
+    delimiter: str | None = None
+    quotes: bool = True
+    backslash_escapes: bool = False
+    _number_width: int | None = None
 
-    Raises
-    ------
-    LineError
-        At the first line that cannot be used.
-    """
-    if kind == "auto" and delimiter is None:
-        kind, pieces = _detect_format(file, pieces)
-    if kind in ("etcd", "json", "jsonl"):
-        given = {
-            "--delimiter": delimiter,
-            "--no-quotes": not quotes,
-            "--backslash-escapes": backslash_escapes,
-        }
-        for option in filter(given.get, given):
-            notify(f"warning: {option} has no effect, because the input is JSON")
-    if kind == "etcd":
-        return _records(etcd_entries(json_objects(pieces), notify), schema, notify)
-    if kind in ("json", "jsonl"):
-        return _records(json_objects(pieces), schema, notify)
-    delimiters = delimiter or ("\t" if kind == "tsv" else DELIMITERS)
-    escapes = Escapes.TWICE if kind == "cqlsh" else Escapes.ONCE if backslash_escapes else None
-    table = TableFormat(delimiters, quotes, escapes, schema.missing, notify)
-    return _records(table_rows(pieces, table), schema, notify)
+    def read(
+        self, file: str, pieces: Iterator[str], notify: Callable[[str], None]
+    ) -> Iterator[Record]:
+        """Yield the records of a text. `notify` is told of skipped lines and needless options.
 
+        Raises
+        ------
+        LineError
+            At the first line that cannot be used.
+        """
+        for line, given in self._rows(file, pieces, notify):
+            fields = Fields(given)
+            record = self.schema.record(line, given, fields)
+            if not self.doubts.as_written:
+                self._note_doubts(record, given, fields)
+            yield record
 
-def _is_exported(fields: Mapping[str, Any], schema: Schema) -> bool:
-    """Whether it is an item as `export` writes it, whose sort key has always been text."""
-    is_text = type(fields.get("sort_key", "")) is str
-    return schema.collection is None and not isinstance(fields, Row) and is_text
+    def _rows(
+        self, file: str, pieces: Iterator[str], notify: Callable[[str], None]
+    ) -> Iterable[tuple[int, Mapping[str, Any]]]:
+        kind = self.kind
+        if kind == "auto" and self.delimiter is None:
+            kind, pieces = _detect_format(file, pieces)
+        if kind in ("etcd", "json", "jsonl"):
+            given = {
+                "--delimiter": self.delimiter,
+                "--no-quotes": not self.quotes,
+                "--backslash-escapes": self.backslash_escapes,
+            }
+            for option in filter(given.get, given):
+                notify(f"warning: {option} has no effect, because the input is JSON")
+            objects = json_objects(pieces)
+            return etcd_entries(objects, self.doubts) if kind == "etcd" else objects
+        delimiters = self.delimiter or ("\t" if kind == "tsv" else DELIMITERS)
+        escapes = Escapes.ONCE if self.backslash_escapes else None
+        escapes = Escapes.TWICE if kind == "cqlsh" else escapes
+        missing = self.schema.missing
+        return table_rows(
+            pieces, TableFormat(delimiters, self.quotes, escapes, missing, notify, self.doubts)
+        )
 
+    def _note_doubts(self, record: Record, given: Mapping[str, Any], fields: Fields) -> None:
+        schema, add = self.schema, partial(self.doubts.add, record.line)
+        if isinstance(given, Row):
+            self._note_doubts_of_row(record, given, fields)
+        if looks_like_etcd(given):
+            add("the key and the value look like etcd's Base64", "pass --format etcd")
+        elif not schema.is_foreign and (dropped := fields.unused()):
+            if record.names_bucket or record.bucket_kind:
+                dropped = [name for name in dropped if name not in _INFORMATIVE_FIELDS]
+            if dropped:
+                names = ", ".join(repr(name[:40]) for name in dropped[:20])
+                advice = "keep all with --whole-record, or choose one with --value-column"
+                add(f"these fields would be dropped: {names}", advice)
+        if record.expiry is not schema.expiry and record.expiry.ttl >= _UNIX_TIME_MIN:
+            advice = "if it is a Unix time, give it as ISO 8601 in 'expires_at'"
+            add(f"the 'ttl' would be {record.expiry.ttl:.15g} seconds", advice)
+        # The sort keys of an export have always been text.
+        is_text = not isinstance(given, Row) and type(given.get("sort_key", "")) is str
+        if record.collection and not schema.sort_key_width and (schema.collection or not is_text):
+            self._note_numeric_sort_key(record)
 
-def _records(
-    rows: Iterable[tuple[int, Mapping[str, Any]]], schema: Schema, notify: Callable[[str], None]
-) -> Iterator[Record]:
-    doubts = Doubts()
-    for line, fields in rows:
-        record = schema.record(line, fields)
-        delimiter = fields.delimiter if isinstance(fields, Row) else None
-        if delimiter is not None:
-            doubts.check_cell(line, record.key)
-        doubts.check_encoding(line, fields)
-        if record.collection and not schema.sort_key_width and not _is_exported(fields, schema):
-            doubts.check_sort_key(line, record.key)
-        if isinstance(fields, Row) and fields.is_unescaped:
-            for name in filterfalse(schema.is_hexadecimal, schema.columns):
-                doubts.check_blob(line, name, Fields(fields).text(name))
-        if record.expiry.ttl and record.expiry is not schema.expiry:
-            doubts.check_ttl(line, Fields(fields).text("ttl").strip(), record.expiry.ttl, delimiter)
-        yield record
-    for warning in doubts.warnings():
-        notify(f"warning: {warning}")
+    def _note_doubts_of_row(self, record: Record, row: Row, fields: Fields) -> None:
+        add = partial(self.doubts.add, record.line)
+        for name in filterfalse(self.schema.is_hexadecimal, self.schema.columns):
+            cell = fields.text(name)
+            if name != self.schema.value and cell != cell.strip():
+                add(f"the key {cell[:40]!r} begins or ends with a space", "remove it")
+            if row.is_unescaped and HEXADECIMAL.fullmatch(cell):
+                advice = f"to store the bytes of a blob, pass --hex-column {shlex.quote(name)}"
+                add(f"{name!r} would be stored as hexadecimal text", advice)
+        # Spreadsheets use another delimiter where a point can separate thousands.
+        has_ttl = record.expiry.ttl and record.expiry is not self.schema.expiry
+        if has_ttl and row.delimiter != "," and "." in fields.text("ttl"):
+            add(f"the 'ttl' would be {record.expiry.ttl:g} seconds", "write a whole number")
+
+    def _note_numeric_sort_key(self, record: Record) -> None:
+        if not (number := _NUMBER.fullmatch(record.key)):
+            return
+        sign, digits, exponent = number.groups()
+        self._number_width = self._number_width or len(digits)
+        if sign or exponent or len(digits) != self._number_width:
+            what = f"the sort key {quoted(record.key[:40])} would sort as text, so 10 precedes 9"
+            advice = "for numeric order, pass --sort-key-width"
+            if sign or exponent:
+                advice = "for numeric order, convert them to numbers without a sign or an exponent"
+            self.doubts.add(record.line, what, advice)

@@ -56,6 +56,9 @@ class Caveats:
         number = self._numbers.setdefault(caveat, len(self._numbers))
         self._ledger.execute("INSERT OR IGNORE INTO caveats VALUES (?, ?)", (number, key))
 
+    def __contains__(self, caveat: str) -> bool:
+        return caveat in self._numbers
+
     def warnings(self) -> Iterator[str]:
         """Yield each caveat with the number of its keys, and the first of them."""
         for caveat, number in self._numbers.items():

@@ -13,6 +13,7 @@ from urllib.parse import unquote, urlsplit
 from dynakv import AuthError, ConfigError, DynakvError
 from dynakv._backup.elements import Element, entry, field, scored
 from dynakv._common.escapes import printable
+from dynakv._import.doubts import Doubts
 
 __all__ = ["KeyChanged", "RedisSource", "SourceKey", "is_redis_url", "open_redis"]
 
@@ -122,12 +123,11 @@ class RedisSource:
     def __init__(self, redis: Any, connection: Any, name: str) -> None:
         self._redis, self._connection, self.name = redis, connection, name
         self.database: int = connection.db
-        self.warnings: list[str] = []
         self.wall_clock: Callable[[], float] = time.time
         """Turns a TTL into an expiry time. A copy sets it to the time of its target."""
         self._can_measure = self._has_field_expiry = True
 
-    def check(self) -> int:
+    def check(self, doubts: Doubts) -> int:
         """Return the number of keys, or raise if the server cannot be copied."""
         (count,) = self._ask([("DBSIZE",)])
         info = self._info()
@@ -142,10 +142,12 @@ class RedisSource:
                 "the primary, or promote the replica"
             )
         if info.get("role") == "replica" and "master_link_status" not in info:
-            self.warnings.append(
-                f"{self.name} is a replica, and without the right +info its link to the primary "
-                "cannot be checked; if that is down, the copy lacks data"
-            )
+            what = f"{self.name} is a replica, and lacks data if its link to the primary is down"
+            doubts.add(0, what, "allow the user +info, so that the link can be checked")
+        # Redis and Valkey count the hashes that have fields with their own expiry.
+        if re.search("(subexpiry|volatile_items)=[1-9]", info.get(f"db{self.database}", "")):
+            what = f"{self.name} has hash fields with their own expiry, which would be permanent"
+            doubts.add(0, what, "DynaKV has no HEXPIRE")
         return int(count)
 
     def _info(self) -> dict[str, str]:

@@ -31,7 +31,7 @@ def _parts_error(line: int, first: Record) -> LineError:
 
 
 def _row(record: Record) -> tuple[Any, ...]:
-    line, bucket, collection, key, value, content_type, is_typed, expiry, _, rest, _ = record
+    line, bucket, collection, key, value, content_type, is_typed, expiry, _, rest, *_ = record
     place = name_bytes(bucket), collection, key
     return line, *place, value, name_bytes(content_type), is_typed, *expiry, rest, zlib.crc32(key)
 

@@ -4,12 +4,20 @@ from __future__ import annotations
 
 import csv
 import re
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from itertools import islice
+from itertools import islice, zip_longest
 
 from dynakv._common.arguments import VALUE_BYTES_MAX
-from dynakv._import.backslashes import ESCAPES_ADVICE, Escapes, for_csv_reader, unescaped
+from dynakv._import.backslashes import (
+    ESCAPES_ADVICE,
+    Escapes,
+    for_csv_reader,
+    looks_escaped,
+    unescaped,
+)
+from dynakv._import.doubts import Doubts
 from dynakv._import.json_input import BLANK
 from dynakv._import.text_input import LineError
 
@@ -17,7 +25,7 @@ __all__ = ["DELIMITERS", "Row", "TableFormat", "table_rows"]
 
 DELIMITERS = ",\t;|"
 _TITLE_LINES_MAX = 100
-_RULE = re.compile(r"[ :]*---[-+: ]*")  # below the header of psql and Markdown tables
+_LINE_END = re.compile("[\r\n]")
 _CELL_CHARS_MAX = 2 * VALUE_BYTES_MAX  # room for the largest value in Base64
 _LINE_CHARS_MAX = 2 * _CELL_CHARS_MAX
 
@@ -34,6 +42,7 @@ class TableFormat:
     """Given a line's cells, returns the required columns that are not among them."""
     notify: Callable[[str], None]
     """Is told of each line that is skipped."""
+    doubts: Doubts
 
 
 class Row(dict[str, str]):
@@ -48,10 +57,10 @@ class _Header:
     line: int
     delimiter: str
     cells: list[str]
-    padded: bool
-    """A space follows the delimiter, so leading spaces are not part of a cell."""
-    aligned: bool
-    """Spaces surround the delimiter, so trailing spaces are not either."""
+    columns: list[str]
+    """Includes the empty cells at its end, and has a name for each."""
+    is_padded: bool
+    """Spaces surround some of its names."""
 
 
 def _lines(pieces: Iterator[str]) -> Iterator[str]:
@@ -76,31 +85,44 @@ def _names(cells: Sequence[str]) -> list[str]:
     return names
 
 
-def _as_header(number: int, line: str, delimiter: str) -> _Header:
-    text = line.strip("\r\n\ufeff")
+def _cells(line: str, delimiter: str) -> list[str]:
     try:
-        cells = next(csv.reader([text], delimiter=delimiter, skipinitialspace=delimiter != " "), [])
+        return next(csv.reader([line.strip("\r\n\ufeff")], delimiter=delimiter), [])
     except csv.Error:
-        cells = []
-    padded, aligned = (each in text.strip() for each in (f"{delimiter} ", f" {delimiter} "))
-    return _Header(number, delimiter, _names(cells), padded, aligned)
+        return []
+
+
+def _is_padded(cells: Sequence[str]) -> bool:
+    return any(cell != cell.strip(" ") for cell in cells)
 
 
 def _find_header(lines: Iterator[str], form: TableFormat) -> _Header | None:
     """Consume lines up to the first that has the required columns; None for a blank file."""
     best: tuple[tuple[int, int], _Header] | None = None
+    previous = ""
     for number, line in enumerate(islice(lines, _TITLE_LINES_MAX), 1):
-        for header in (_as_header(number, line, each) for each in form.delimiters):
-            rank = -len(form.missing(header.cells)), len(header.cells)
+        for delimiter in form.delimiters:
+            cells = _cells(line, delimiter)
+            names = _names(cells)
+            columns = [
+                it or f"column {at}" for it, at in zip_longest(names, range(1, len(cells) + 1))
+            ]
+            header = _Header(number, delimiter, names, columns, _is_padded(cells))
+            rank = -len(form.missing(columns)), len(header.cells)
             if header.cells and (best is None or rank > best[0]):
                 best = rank, header
-        if best is not None and not form.missing(best[1].cells):
+        if best is not None and not form.missing(best[1].columns):
+            above = _cells(previous, best[1].delimiter)
+            if 1 < len(best[1].cells) == len(_names(above)) and not _is_padded(above):
+                what = "this line has as many cells as the header below it, and would be skipped"
+                form.doubts.add(number - 1, what, "if it is a row, move the header to the top")
             return best[1]
+        previous = line
     if best is None:
         if any(line.strip(BLANK + form.delimiters) for line in lines):
             raise LineError(1, f"there is no header in the first {_TITLE_LINES_MAX} lines")
         return None
-    cells = best[1].cells
+    cells = best[1].columns
     raise LineError(
         best[1].line,
         f"expected a CSV or TSV header, but found no column "
@@ -123,7 +145,6 @@ def _rows(
         delimiter=header.delimiter,
         quoting=csv.QUOTE_MINIMAL if form.quotes else csv.QUOTE_NONE,
         escapechar="\\" if escapes else None,
-        skipinitialspace=header.padded,
         strict=True,
     )
     while True:
@@ -145,13 +166,28 @@ def _rows(
             return
         if escapes:
             cells = [unescaped(number, cell, escapes) for cell in cells]
-        yield number, [cell.rstrip(" ") for cell in cells] if header.aligned else cells
+        _note_doubts(number, cells, header, form)
+        yield number, cells
+
+
+def _note_doubts(line: int, cells: list[str], header: _Header, form: TableFormat) -> None:
+    if header.is_padded and _is_padded(cells):
+        what = "spaces surround a cell, as in the header, and would be stored"
+        form.doubts.add(line, what, "if they only align the columns, remove them")
+    if not form.escapes and any(map(looks_escaped, cells)):
+        form.doubts.add(line, "a cell would keep its backslashes", ESCAPES_ADVICE)
+    # Databases write such formats without quoting, so a cell may begin with a literal quote.
+    may_be_unquoted = header.delimiter not in ",;" and not form.escapes
+    if may_be_unquoted and any(header.delimiter in it and _LINE_END.search(it) for it in cells):
+        what = "a quoted cell spans lines that look like rows"
+        form.doubts.add(line, what, "if quotes are ordinary text, pass --no-quotes")
 
 
 def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, Row]]:
     """Yield each row with the number of its first line.
 
-    Lines above the header, empty rows and repetitions of the header are skipped.
+    Lines above the header, empty rows and repetitions of the header are skipped. A column without
+    a name is called by its position, as in "column 1", and its empty cells are omitted.
 
     Raises
     ------
@@ -163,19 +199,20 @@ def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, 
     header = _find_header(lines, form)
     if header is None:
         return
-    names = header.cells
-    if twice := [name for at, name in enumerate(names) if name and name in names[:at]]:
+    names, columns = header.cells, header.columns
+    unnamed = set(columns) - set(names)
+    if twice := [name for name, count in Counter(columns).items() if count > 1]:
         raise LineError(header.line, f"the header has the column {twice[0]!r} twice")
     if header.line > 1:
         form.notify(f"the header is in line {header.line}; skipped the lines above it")
     for number, cells in _rows(lines, header, form):
         trimmed = _names(cells)
-        if not trimmed or (number == header.line + 1 and _RULE.fullmatch("".join(cells))):
+        if not trimmed:
             continue
         if trimmed == names:
             form.notify(f"skipped line {number}, which repeats the header")
             continue
-        if len(cells) < len(names) or len(trimmed) > len(names):
+        if len(cells) < len(names) or len(trimmed) > len(columns):
             may_be_escaped = not form.escapes and any("\\" in cell for cell in cells)
             raise LineError(
                 number,
@@ -184,7 +221,10 @@ def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, 
                 f"data, and quote cells that contain {header.delimiter!r} or a line break"
                 + (f"; {ESCAPES_ADVICE}" if may_be_escaped else ""),
             )
-        row = Row((name, cell) for name, cell in zip(names, cells, strict=False) if name)
+        row = Row((name, cell) for name, cell in zip(columns, cells, strict=False))
+        for name in unnamed:
+            if row.get(name) == "":
+                del row[name]
         row.delimiter = header.delimiter
         row.is_unescaped = form.escapes is not None
         yield number, row

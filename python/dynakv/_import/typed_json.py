@@ -220,13 +220,18 @@ def steps_for(content_type: str, text: bytes, expiry: Expiry) -> list[steps.Step
     """Return the steps that replace a key by the counter, set or map of a record."""
     data = _loaded(content_type, text)
     _check_size(data)
+    # Readers add concurrent increments, but choose among concurrent values. A counter's number is
+    # therefore a value, so that two imports do not double it; adding 0 keeps it a counter.
     made = steps.clear()
     if isinstance(data, dict):
         for field, value in data.items():
             if isinstance(value, int):
-                made += steps.increment_field(field, value)
+                made += steps.put_fields({field: steps.digits(value)})
+                made += steps.increment_field(field, 0)
             else:
                 made += steps.put_fields({field: value})
+    elif isinstance(data, int):
+        made += [steps.Step(steps.StepKind.PUT, value=steps.digits(data)), *steps.increment(0)]
     else:
-        made += steps.increment(data) if isinstance(data, int) else steps.add_members(sorted(data))
+        made += steps.add_members(sorted(data))
     return made + steps.set_expiry(expiry) if any(expiry) else made

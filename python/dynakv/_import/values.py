@@ -7,14 +7,14 @@ import math
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 
-import dynakv
-from dynakv import DynakvError, TooManySiblings, ValueTooLarge
+from dynakv import ConfigError, DynakvError, TooManySiblings, ValueTooLarge
 from dynakv._data.requests import reworded
 from dynakv._import.records import Record
+from dynakv._import.targets import Targets
 from dynakv._import.text_input import line_title
-from dynakv._import.typed_json import ENTRIES_MAX, KINDS
+from dynakv._import.typed_json import ENTRIES_MAX
 
-__all__ = ["ValueChoice", "ValuesOf", "about", "is_container", "joined"]
+__all__ = ["ValueChoice", "ValuesOf", "about", "joined"]
 
 # Staging.values_of.
 ValuesOf = Callable[[Record], Iterable[bytes]]
@@ -45,14 +45,6 @@ def about(record: Record) -> Iterator[None]:
         raise reworded(error, f"{line}key {record.title}: {cause}") from None
 
 
-def is_container(client: dynakv.Client, record: Record) -> bool:
-    """Return whether the record is written in parts, and so may have any size."""
-    has_elements = record.is_typed and KINDS[record.content_type] != "counter"
-    if not has_elements or record.collection:
-        return False
-    return client.bucket(record.bucket).properties.single_partition
-
-
 def joined(record: Record, values_of: ValuesOf) -> Record:
     """Return a set or map as one record, for a bucket that limits their size."""
     if not record.rest:
@@ -71,8 +63,8 @@ def joined(record: Record, values_of: ValuesOf) -> Record:
 class ValueChoice:
     """Applies --repeated, expiry and the bucket's conflict policy."""
 
-    def __init__(self, client: dynakv.Client, repeated: str) -> None:
-        self._client = client
+    def __init__(self, targets: Targets, repeated: str, wall_clock: Callable[[], float]) -> None:
+        self._targets, self._wall_clock = targets, wall_clock
         self._repeated = repeated
         self.dropped = 0
         """Records that lost against another one for the same key."""
@@ -80,7 +72,7 @@ class ValueChoice:
     def of(self, records: Iterable[Record]) -> list[Record]:
         """Return the distinct, unexpired values that a key is to have."""
         values: dict[tuple[bytes, str, int], Record] = {}
-        size, now = 0, self._client._connection.wall_clock()
+        size, now = 0, self._wall_clock()
         for record in records:
             if values and self._repeated != "siblings":
                 self.dropped += 1
@@ -92,21 +84,18 @@ class ValueChoice:
             size += 0 if same in values else len(record.value) + _VALUE_OVERHEAD_BYTES
             values[same] = max(record, values.get(same, record), key=lambda it: _end_ms(it, now))
             if size > _KEY_BYTES_MAX and len(values) > 1:
-                if not self._keeps_one_value(record.bucket):
-                    with about(record):
-                        raise TooManySiblings
-                kept = self._live(values.values(), now)
-                values = {(each.value, each.content_type, each.rest): each for each in kept}
-                size = 0
+                self._live(values.values(), now)
+                with about(record):
+                    raise TooManySiblings
         return self._live(values.values(), now)
 
-    def _keeps_one_value(self, bucket: str) -> bool:
-        return self._client.bucket(bucket).properties.conflict != "siblings"
-
     def _live(self, values: Iterable[Record], now: float) -> list[Record]:
-        """Return the unexpired values; in a bucket without siblings, only the last."""
+        """Return the unexpired values, or raise if the bucket cannot keep them all."""
         live = [each for each in values if each.expiry.ttl or _end_ms(each, now) > now * 1000]
-        if len(live) > 1 and self._keeps_one_value(live[0].bucket):
-            self.dropped += len(live) - 1
-            return [max(reversed(live), key=lambda each: each.line)]
+        if len(live) > 1 and (kind := self._targets.kind_of(live[0].bucket)) != "siblings":
+            with about(live[1]):
+                raise ConfigError(
+                    f"{line_title(live[0].line)} has another value, and this {kind} bucket keeps "
+                    "only one; choose it with --repeated last or first"
+                )
         return live

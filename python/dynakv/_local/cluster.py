@@ -42,6 +42,7 @@ from dynakv._server.config import BucketChanges, NodeConfig
 from dynakv._server.formation import form_cluster
 from dynakv._server.node import Node
 from dynakv._server.process import ProcessNode
+from dynakv._server.shards import check_owner
 
 _CLIENT = "client"
 
@@ -147,6 +148,7 @@ class LocalCluster(ClusterWaits):
             self._temporary = TemporaryDirectory()
             data_dir = self._temporary.path
         self._directory = Path(absolute_path("data_dir", data_dir))
+        check_owner(self._directory)
         self._directory.mkdir(parents=True, exist_ok=True)
         self._certificates = self._directory / "certificates" if tls else None
         close_at_exit(self)

@@ -495,7 +495,7 @@ class NodeConfig:
         settings = self.to_fields() | {"advertise": self.advertised}
         settings |= {name: os.fsencode(settings[name]) for name in _PATHS}  # whatever the locale is
         options = _core.NodeOptions()
-        options.r, options.w = str(self.r), str(self.w)
+        options.n, options.r, options.w = str(self.n), str(self.r), str(self.w)
         # A subclass may have further fields.
         for each in fields(NodeConfig):
             if each.name not in _NOT_NATIVE:

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import os
-import re
 import tomllib
 from collections.abc import Mapping
 from typing import Any
 
 from dynakv._common.arguments import split_address
-from dynakv._common.encodings import detect_encoding
 from dynakv._common.exceptions import ConfigError
 from dynakv._common.paths import absolute_path
 
@@ -32,9 +30,12 @@ def read_config_file(path: str | os.PathLike[str], defaults: Mapping[str, Any]) 
     """
     absolute = absolute_path("path", path)
     try:
-        text = _read_text(absolute)
-        content = _parse(text)
-    except (OSError, ValueError) as error:
+        with open(absolute, encoding="utf-8-sig") as stream:
+            text = stream.read(_FILE_BYTES_MAX + 1)
+        if len(text) > _FILE_BYTES_MAX:
+            raise ValueError("it is larger than 16 MiB")
+        content = tomllib.loads(text)
+    except (OSError, ValueError, RecursionError) as error:
         cause = getattr(error, "strerror", None) or error
         raise ConfigError(f"cannot read {os.fspath(path)}: {cause}") from error
     try:
@@ -44,46 +45,6 @@ def read_config_file(path: str | os.PathLike[str], defaults: Mapping[str, Any]) 
     except ConfigError as error:
         raise ConfigError(f"{os.fspath(path)}: {error}") from None
     return content
-
-
-def _read_text(path: str) -> str:
-    with open(path, "rb") as stream:
-        raw = stream.read(_FILE_BYTES_MAX + 1)
-    if len(raw) > _FILE_BYTES_MAX:
-        raise ValueError("it is larger than 16 MiB")
-    encoding = detect_encoding(raw)
-    try:
-        return re.sub(r"\r\n?", "\n", raw.decode(encoding))
-    except UnicodeDecodeError as error:
-        line = raw[: error.start].decode(encoding, errors="replace").count("\n") + 1
-        raise ValueError(
-            f"line {line} is not valid {encoding.removesuffix('-sig')}; save the file as UTF-8"
-        ) from None
-
-
-def _parse(text: str) -> dict[str, Any]:
-    try:
-        return tomllib.loads(text)
-    except RecursionError:
-        raise ValueError("it is nested too deeply") from None
-    except tomllib.TOMLDecodeError as error:
-        place = re.search(r"at line (\d+),", str(error))
-        line = text.split("\n")[int(place[1]) - 1 if place else -1].strip()
-        if not line:
-            raise
-        raise ValueError(f"{error}: {line[:100]!r}{_syntax_advice(line)}") from None
-
-
-def _syntax_advice(line: str) -> str:
-    if re.search("[“”„‘’]", line):
-        return '; use straight quotes (")'
-    if re.search(r"=\s*(True|False|TRUE|FALSE|yes|no|on|off)\s*(#|$)", line):
-        return "; write true or false, and put text in quotes"
-    if re.match(r"""[\w-]+\s*=\s*[^\s"'\[{]*[A-Za-z/:]""", line):
-        return "; put text and addresses in quotes"
-    if re.match(r"[\w-]+\s*:", line):
-        return "; write NAME = VALUE"
-    return ""
 
 
 def _expected(name: str, default: object) -> tuple[tuple[type, ...], str]:

@@ -15,6 +15,7 @@ from pathlib import Path
 from dynakv._common.build import open_stored_copies
 from dynakv._common.exceptions import ConfigError, DynakvError
 from dynakv._common.reading import counted
+from dynakv._system.files import other_owner_for_root
 
 _SHARDS_MAX = 64
 
@@ -60,6 +61,21 @@ def cluster_on_disk(directory: Path, name: str) -> str:
     return node.cluster if node and node.name == name and name in node.members else ""
 
 
+def check_owner(directory: Path) -> None:
+    """Refuse to run as root on another user's data, which that user could not open afterwards.
+
+    Raises
+    ------
+    ConfigError
+    """
+    for path in (directory, directory / "db"):
+        if owner := other_owner_for_root(path):
+            raise ConfigError(
+                f"{path} belongs to the user with ID {owner}, who could not read the files that "
+                f"root creates there; start the node as that user, or run: chown -R root {path}"
+            )
+
+
 def check_node_directory(directory: Path, name: str) -> None:
     """Refuse to start an empty node on a sharded directory, or an empty shard in an unsharded one.
 
@@ -67,7 +83,9 @@ def check_node_directory(directory: Path, name: str) -> None:
     ------
     ConfigError
     """
+    check_owner(directory)
     if directory.name.isdecimal() and name.endswith(f"/{directory.name}"):
+        check_owner(directory.parent)
         _check_not_unsharded(directory.parent)
     if not _shard_numbers(directory) or _stored_node(directory):
         return

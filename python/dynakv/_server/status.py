@@ -118,6 +118,9 @@ class NodeStatus:
     seen_by_peers : bool
         True if this client cannot connect to the node, but the members that responded are in
         contact with it. The node is then running, although `state` is "down".
+    findings : tuple of (int, str, str)
+        What is wrong as this node sees it, each with a level, a subject and a sentence. At level 1
+        the cluster needs attention, and at level 2 it is degraded.
     """
 
     name: str
@@ -137,6 +140,7 @@ class NodeStatus:
     settings: Mapping[str, str] | None = field(default=None, repr=False)
     symptom: Symptom = ""
     seen_by_peers: bool = False
+    findings: tuple[tuple[int, str, str], ...] = field(default=(), repr=False)
 
     @property
     def hints_pending(self) -> int:
@@ -209,6 +213,7 @@ def node_status(member: _core.Member, outcome: _core.StatusFields | DynakvError)
     failed = isinstance(outcome, DynakvError)
     fields: _core.StatusFields | None = None if isinstance(outcome, DynakvError) else outcome
     settings = fields.get("settings", {}) if fields else {}
+    findings = fields.get("findings", ()) if fields else ()
     return NodeStatus(
         name=member.name,
         id=member.id,
@@ -226,6 +231,7 @@ def node_status(member: _core.Member, outcome: _core.StatusFields | DynakvError)
         incomplete_slots=_slots_in(fields.get("incomplete_slots", b"")) if fields else frozenset(),
         settings={readable(name): readable(value) for name, value in settings.items()} or None,
         symptom=fields["symptom"] if fields else "",
+        findings=tuple((level, subject, readable(text)) for level, subject, text in findings),
     )
 
 

@@ -16,6 +16,10 @@ if sys.platform == "win32":
     def sync_directory(directory: Path) -> None:
         """Do nothing: Windows cannot sync a directory, and NTFS journals its entries."""
 
+    def other_owner_for_root(directory: Path) -> int:
+        """Return 0: a file inherits the permissions of its folder."""
+        return 0
+
     def open_for_update(path: Path, mode: int) -> int:
         return os.open(path, os.O_RDWR | os.O_CREAT | os.O_BINARY, mode)
 
@@ -48,6 +52,10 @@ else:
             os.fsync(descriptor)
         finally:
             os.close(descriptor)
+
+    def other_owner_for_root(directory: Path) -> int:
+        """Return the ID of a directory's owner if this process runs as root; otherwise 0."""
+        return directory.stat().st_uid if os.geteuid() == 0 and os.path.isdir(directory) else 0
 
     def open_for_update(path: Path, mode: int) -> int:
         """Open or create a file, but not through a symbolic link."""

@@ -68,6 +68,9 @@ class GetResult(Generic[V]):
     key : bytes
     exists : bool
         Whether the key has a value.
+    collection : bytes or None
+        If ``Bucket.scan(siblings=True)`` has found an item of a collection, its partition key.
+        `key` is then the sort key. None for every other result.
     in_conflict : bool
         Whether the key has more than one value.
     siblings : tuple of Sibling
@@ -107,6 +110,7 @@ class GetResult(Generic[V]):
 
     __slots__ = (
         "_codec",
+        "_collection",
         "_content",
         "_context",
         "_got",
@@ -116,6 +120,7 @@ class GetResult(Generic[V]):
         "_siblings",
         "_value",
     )
+    _collection: bytes | None
 
     def __init__(
         self,
@@ -159,6 +164,8 @@ class GetResult(Generic[V]):
         state: dict[str, Any] = {"_siblings": self.siblings, "_context": self.context}
         if self._typed is not None:
             state["_content"] = self._typed
+        if self.collection is not None:
+            state["_collection"] = self.collection
         return GetResult, arguments, (None, state)
 
     def __copy__(self) -> GetResult[V]:
@@ -167,13 +174,17 @@ class GetResult(Generic[V]):
     def __deepcopy__(self, memo: dict[int, Any]) -> GetResult[V]:
         twin = GetResult(self._key, self._got, self._codec, self._resolver)
         twin._siblings = copy.deepcopy(self._siblings if self._raw is None else self.siblings, memo)
-        twin._context = self._context
+        twin._context, twin._collection = self._context, self.collection
         twin._content = copy.deepcopy(self._content, memo)
         return twin
 
     @property
     def key(self) -> bytes:
         return self._key
+
+    @property
+    def collection(self) -> bytes | None:
+        return getattr(self, "_collection", None)
 
     def _is_single(self) -> bool:
         """Whether there is one value that can be used without `siblings`, which is costly."""
@@ -388,7 +399,8 @@ class GetResult(Generic[V]):
         if not siblings:
             return f"GetResult(key={self._key!r}, exists=False)"
         if len(siblings) > 1:
-            return f"GetResult(key={self._key!r}, siblings={list(siblings)!r})"
+            where = "" if self.collection is None else f"collection={self.collection!r}, "
+            return f"GetResult({where}key={self._key!r}, siblings={list(siblings)!r})"
         expiry = expiry_field(self.expires_at)
         if self.type != "value":
             data = "..." if self._is_too_large else repr(self.data)

@@ -72,6 +72,9 @@ _Force = Annotated[
         "they are really down.",
     ),
 ]
+_Overfill = Annotated[
+    bool, typer.Option("--force", help="Raise --n although the replicas do not fit on the disks.")
+]
 
 
 def _given(**options: str | int | None) -> dict[str, str | int]:
@@ -152,6 +155,7 @@ def change(
     sloppy: _Sloppy = None,
     read_repair: _Repair = None,
     *,
+    force: _Overfill = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 10.0,
     as_json: Json = False,
@@ -162,7 +166,7 @@ def change(
     """
     changes = _given(n=n, r=r, w=w, sloppy=sloppy, read_repair=read_repair)
     with connect(at, timeout) as client:
-        layout = client.admin.set_bucket(bucket, timeout=timeout, **changes)
+        layout = client.admin.set_bucket(bucket, force=force, timeout=timeout, **changes)
         _warn_about_n(layout, n)
         _report(client, layout, timeout, as_json=as_json)
 
@@ -176,6 +180,7 @@ def defaults(
     sloppy: _Sloppy = None,
     read_repair: _Repair = None,
     *,
+    force: _Overfill = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 10.0,
     as_json: Json = False,
@@ -186,7 +191,7 @@ def defaults(
     """
     changes = _given(n=n, r=r, w=w, sloppy=sloppy, read_repair=read_repair)
     with connect(at, timeout) as client:
-        layout = client.admin.set_defaults(timeout=timeout, **changes)
+        layout = client.admin.set_defaults(force=force, timeout=timeout, **changes)
         _warn_about_n(layout, n)
         _report(client, layout, timeout, as_json=as_json)
 

@@ -13,7 +13,7 @@ from dynakv.cli._errors import reports_errors
 from dynakv.cli._options import At, Json, Null, Timeout
 from dynakv.cli._output import print_data, print_fields, say
 from dynakv.cli._quorums import ReadQuorum, as_quorum
-from dynakv.cli._scan import after_option, print_key, start_key, values_as_data
+from dynakv.cli._scan import Limit, after_option, limit_of, print_key, start_key, values_as_data
 
 __all__ = ["collections", "read_range"]
 
@@ -53,9 +53,7 @@ def read_range(
         str | None,
         typer.Option(metavar="BASE64", help="Continue after this Base64-encoded sort key."),
     ] = None,
-    limit: Annotated[
-        int, typer.Option(min=1, max=1 << 62, help="Maximum number of items to list.")
-    ] = 1000,
+    limit: Limit = None,
     values: Annotated[bool, typer.Option("--values", help="Also print the values.")] = False,
     r: ReadQuorum = None,
     null: Null = False,
@@ -71,6 +69,7 @@ def read_range(
     if null and as_json:
         raise typer.BadParameter("-0 and --json are mutually exclusive")
     behind, name = start_key(after, after_base64), text_as_bytes(partition_key)
+    limit = limit_of(limit)
     with connect(at, timeout, sessions=False) as client:
         collection = client.bucket(bucket, r=as_quorum(r), timeout=timeout).collection(name)
         items = collection.range(
@@ -79,7 +78,7 @@ def read_range(
             prefix=text_as_bytes(prefix),
             after=behind,
             reverse=reverse,
-            limit=limit + 1,
+            limit=limit and limit + 1,
         )
         last = b""
         shown = []

@@ -132,5 +132,9 @@ def reports_errors(command: Callable[Parameters, None]) -> Callable[Parameters, 
                 if error.in_doubt:
                     say("The write is in doubt: it may have been applied.", stderr=True)
             raise typer.Exit(code) from None
+        except KeyboardInterrupt as interrupt:
+            for note in getattr(interrupt, "__notes__", ()):
+                say(note, stderr=True)
+            raise
 
     return wrapped

@@ -8,33 +8,38 @@ import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from difflib import get_close_matches
-from itertools import chain, product
+from itertools import product
 from typing import IO, Annotated, Any
 
 import typer
 
 import dynakv
 from dynakv import ConfigError, DynakvError, StorageError, _core
+from dynakv._admin.pending_writes import await_pending_writes
 from dynakv._backup.containers import Containers
 from dynakv._backup.elements import Part
+from dynakv._backup.quorums import raised_r
 from dynakv._backup.requests import Requests
 from dynakv._common.escapes import json_text
 from dynakv._common.expiry import as_datetime
 from dynakv._common.item_keys import KeyName, item_key, item_keyspace
 from dynakv._common.names import name_bytes
 from dynakv._common.reading import counted
+from dynakv._import.records import bucket_kind
+from dynakv._import.targets import has_keys
 from dynakv._import.typed_json import CONTENT_TYPES, elements_json, is_typed, typed_json
 from dynakv.cli._connecting import connect
 from dynakv.cli._encodings import bytes_as_data, context_token, expiry_as_data
 from dynakv.cli._errors import reports_errors
 from dynakv.cli._options import At, Timeout
-from dynakv.cli._output import say
+from dynakv.cli._output import say, writes_utf8
 from dynakv.cli._progress import Progress
 from dynakv.cli._replacement import is_stream, partial_path, replacing
 
 __all__ = ["export"]
 
 _Place = tuple[bytes, bool, bytes]  # a bucket, whether it is an item, and the stored key
+_Line = dict[str, Any]
 _LINE_START = b'{"bucket'
 
 
@@ -54,12 +59,9 @@ def _content_type_field(content_type: str) -> dict[str, str]:
     return bytes_as_data("content_type", raw)
 
 
-def _lines_of(bucket: str, found: dynakv.GetResult[bytes], *, is_item: bool) -> Iterator[bytes]:
+def _lines_of(bucket: _Line, found: dynakv.GetResult[bytes], *, is_item: bool) -> Iterator[_Line]:
     for sibling in found.siblings:
-        data: dict[str, Any] = {
-            **bytes_as_data("bucket", name_bytes(bucket)),
-            **_key_fields(found.key, is_item=is_item),
-        }
+        data = bucket | _key_fields(found.key, is_item=is_item)
         if content_type := CONTENT_TYPES.get(found.type or ""):
             data |= {"value": typed_json(found), "content_type": content_type}
         else:
@@ -70,11 +72,11 @@ def _lines_of(bucket: str, found: dynakv.GetResult[bytes], *, is_item: bool) -> 
             data["written_at"] = sibling.written_at.isoformat()
         data |= expiry_as_data(sibling)
         data["context"] = context_token(found.context)
-        yield json_text(data).encode() + b"\n"
+        yield data
 
 
-def _line_of_part(bucket: str, key: bytes, part: Part) -> bytes:
-    data: dict[str, Any] = bytes_as_data("bucket", name_bytes(bucket)) | bytes_as_data("key", key)
+def _line_of_part(bucket: _Line, key: bytes, part: Part) -> _Line:
+    data = bucket | bytes_as_data("key", key)
     elements, is_whole = elements_json(part.type, part.elements), len(part.elements) == part.total
     # Without a field "value", an older release refuses a line that it would misread.
     data["value" if is_whole and part.type in ("set", "map") else "elements"] = elements
@@ -83,10 +85,10 @@ def _line_of_part(bucket: str, key: bytes, part: Part) -> bytes:
         data |= {"offset": part.offset, "total": part.total}
     if expires_at := as_datetime(part.expires_at_ms):
         data["expires_at"] = expires_at.isoformat()
-    return json_text(data).encode() + b"\n"
+    return data
 
 
-def _lines_of_parts(bucket: str, key: bytes, parts: Iterable[_core.Got]) -> Iterator[bytes]:
+def _lines_of_parts(bucket: _Line, key: bytes, parts: Iterable[_core.Got]) -> Iterator[_Line]:
     for got in parts:
         if part := Part.of(got):
             yield _line_of_part(bucket, key, part)
@@ -132,8 +134,7 @@ def _chosen_buckets(client: dynakv.Client, names: Sequence[str] | None) -> list[
     if not names:
         return client.buckets()
     for name in sorted(set(names) - {"default", *client.layout.buckets}):
-        bucket = client.bucket(name)
-        if next(chain(bucket.scan(), bucket._scan_items()), None) is None:
+        if not has_keys(client.bucket(name)):
             near: list[str] = []
             with suppress(DynakvError):  # this user may not be allowed to list them
                 near = get_close_matches(name, client.buckets(), 1)
@@ -146,20 +147,23 @@ def _chosen_buckets(client: dynakv.Client, names: Sequence[str] | None) -> list[
 
 def _keys_after(
     client: dynakv.Client, names: Sequence[str], last: _Place | None, timeout: float
-) -> Iterator[Iterator[bytes]]:
+) -> Iterator[Iterator[_Line]]:
     """Yield the lines of each key: bucket by bucket, first the plain keys and then the items."""
     for name, is_item in product(sorted(names, key=name_bytes), (False, True)):
         keyspace = name_bytes(name), is_item
         if last and keyspace < last[:2]:
             continue
         after = last[2] if last and keyspace == last[:2] else None
-        bucket = client.bucket(name)
+        bucket = client.bucket(name, r=raised_r(dict(client.layout.properties(keyspace[0]))))
+        fields = bytes_as_data("bucket", keyspace[0]) | {
+            "bucket_kind": bucket_kind(bucket.properties)
+        }
         if bucket.properties.single_partition and not is_item:
             keys = Containers(Requests(client._connection, timeout), name_bytes(name))
-            yield from (_lines_of_parts(name, *each) for each in keys.scan(after))
+            yield from (_lines_of_parts(fields, *each) for each in keys.scan(after))
             continue
         for found in bucket._scan_items(after) if is_item else bucket.scan(after=after):
-            yield _lines_of(name, found, is_item=is_item)
+            yield _lines_of(fields, found, is_item=is_item)
 
 
 @contextmanager
@@ -202,6 +206,9 @@ def export(
     resume: Annotated[
         bool, typer.Option("--continue", help="Resume an export that was interrupted.")
     ] = False,
+    partial: Annotated[
+        bool, typer.Option("--partial", help="Go on although some writes are still in hints.")
+    ] = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
 ) -> None:
@@ -216,14 +223,22 @@ def export(
     count = 0
     with connect(at, timeout, sessions=False) as connected:
         client = connected.with_options(timeout=timeout)
+        layout = client.layout
+        read = [dict(layout.properties(name_bytes(it))) for it in buckets or ("", *layout.buckets)]
+        for missing in await_pending_writes(client._connection, read, timeout, partial=partial):
+            say(f"dynakv: warning: the export is partial: {missing}", stderr=True)
         names = _chosen_buckets(client, buckets)
+        # A shell that recodes the output would change every other character.
+        is_ascii = (file == "-" or is_stream(file)) and not writes_utf8()
         total = None if buckets or resume else client.admin._estimate_keys()
         # A bar would overwrite the lines of an export to the same terminal.
         progress = Progress("exporting", total, hidden=file == "-" and sys.stdout.isatty())
         with _output(file, resume=resume) as stream, progress:
             last = _cut_last_key(stream) if resume else None
             for lines in _keys_after(client, names, last, timeout):
-                stream.writelines(lines)
+                stream.writelines(
+                    json_text(it, ascii_only=is_ascii).encode() + b"\n" for it in lines
+                )
                 count += 1
                 progress(count)
     say(f"exported {counted(count, 'key')}", stderr=True)

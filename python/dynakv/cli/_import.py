@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from enum import StrEnum
 from functools import partial
@@ -19,11 +19,13 @@ from dynakv._common.item_keys import SORT_KEY_BYTES_MAX
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
 from dynakv._import.check import ImportCheck
+from dynakv._import.doubts import Doubts
 from dynakv._import.fields import folded
 from dynakv._import.importer import Counts, Importer
-from dynakv._import.records import Record, Schema, read_records
+from dynakv._import.records import Record, RecordReader, Schema
 from dynakv._import.redis_source import is_redis_url
-from dynakv._import.text_input import LineError, line_title, open_text, position
+from dynakv._import.targets import Targets
+from dynakv._import.text_input import LineError, line_title, position, read_text
 from dynakv.cli._connecting import connect
 from dynakv.cli._durations import parse_duration
 from dynakv.cli._errors import reports_errors
@@ -68,11 +70,11 @@ def _as_delimiter(text: str | None) -> str | None:
 
 
 @contextmanager
-def _reading(name: str) -> Iterator[None]:
+def _before_writing(name: str) -> Iterator[None]:
     try:
         yield
-    except ConfigError as error:
-        raise ConfigError(f"{name}: {error.message}. Nothing was imported.") from None
+    except DynakvError as error:
+        raise reworded(error, f"{name}: {error.message}. Nothing was imported.") from None
 
 
 def _name_of(file: str) -> str:
@@ -83,18 +85,17 @@ def _notify(prefix: str, text: str) -> None:
     say(f"dynakv: {prefix}{text}", stderr=True)
 
 
-def _records_of(
-    files: list[str], encoding: str | None, read: Callable[..., Iterator[Record]]
-) -> Iterator[Record]:
+def _records_of(files: list[str], encoding: str | None, reader: RecordReader) -> Iterator[Record]:
     for number, file in enumerate(files, 1 if len(files) > 1 else 0):
-        prefix = f"{_name_of(file)}: " if number else ""
-        notify = partial(_notify, prefix)
+        prefix = reader.doubts.source = f"{_name_of(file)}: " if number else ""
         try:
-            with open_text(file, encoding, notify) as text:
-                for record in read(file, text, notify=notify):
+            with closing(read_text(file, encoding)) as text:
+                for record in reader.read(file, text, partial(_notify, prefix)):
                     yield record._replace(line=position(number, record.line)) if number else record
-        except ConfigError as error:
-            raise ConfigError(prefix + error.message) from None
+        except ConfigError as error:  # a doubt may be its cause
+            sentences = [prefix + error.message, *reader.doubts.sentences()]
+            raise ConfigError(". ".join(sentences)) from None
+    reader.doubts.source = ""
 
 
 def _check_columns(schema: Schema) -> None:
@@ -119,14 +120,11 @@ def _counted(records: Iterator[Record], progress: Progress) -> Iterator[Record]:
         yield record
 
 
-def _check(staging: Staging, check: ImportCheck, name: str) -> None:
-    try:
-        with Progress("checking", staging.key_count()) as progress:
-            for count, records in enumerate(staging.by_key()):
-                progress(count)
-                check.add(records)
-    except DynakvError as error:
-        raise reworded(error, f"{name}: {error.message}. Nothing was imported.") from None
+def _check(staging: Staging, check: ImportCheck) -> None:
+    with Progress("checking", staging.key_count()) as progress:
+        for count, records in enumerate(staging.by_key()):
+            progress(count)
+            check.add(records)
 
 
 def _write(staging: Staging, importer: Importer, name: str) -> None:
@@ -200,6 +198,12 @@ def load(
     ] = None,
     overwrite: Annotated[
         bool, typer.Option("--overwrite", help="Replace the values of existing keys.")
+    ] = False,
+    as_written: Annotated[
+        bool,
+        typer.Option(
+            "--as-written", help="Import the input although it may be misread, or lose fields."
+        ),
     ] = False,
     repeated: Annotated[
         _Repeated,
@@ -324,8 +328,9 @@ def load(
 ) -> None:
     """Import keys from JSON Lines, JSON, CSV or TSV, optionally compressed, or from Redis.
 
-    All input is validated before the first write. Existing keys keep their values unless
-    --overwrite is given, so it is safe to run an import again, for example after an interruption.
+    All input is validated before the first write, and refused if it is ambiguous. Existing keys
+    keep their values unless --overwrite is given, so it is safe to run an import again, for example
+    after an interruption.
 
     A redis:// or rediss:// URL copies and verifies a database of a running Redis. The password is
     in the URL or in REDISCLI_AUTH. The exit code is 1 if any key was not copied.
@@ -365,31 +370,39 @@ def load(
             raise typer.BadParameter("--ttl, --repeated and the input format apply only to files")
         with connect(at, timeout, sessions=False) as client:
             patient = client.with_options(timeout=timeout)
-            import_redis(file, patient, bucket, timeout, overwrite=overwrite, as_json=as_json)
+            import_redis(
+                file,
+                patient,
+                bucket,
+                timeout,
+                overwrite=overwrite,
+                as_written=as_written,
+                as_json=as_json,
+            )
         return
     source = context.get_parameter_source("value_column")
     is_value_chosen = source is not None and source.name != "DEFAULT"
     schema = replace(schema, is_foreign=whole_record or is_value_chosen)
-    read = partial(
-        read_records,
-        schema=schema,
-        kind=kind,
-        delimiter=separator,
-        quotes=not no_quotes,
-        backslash_escapes=backslash_escapes,
-    )
+    doubts = Doubts(as_written=as_written)
+    reader = RecordReader(schema, doubts, kind, separator, not no_quotes, backslash_escapes)
     name = "the input" if more else _name_of(file)
     defaults = Defaults(schema)
     with connect(at, timeout, sessions=False) as client, ExitStack() as stack:
-        with _reading(name):
-            records = defaults.observed(_records_of(files, encoding, read))
+        patient = client.with_options(timeout=timeout)
+        with _before_writing(name):
+            records = defaults.observed(_records_of(files, encoding, reader))
             with Progress("checking", unit="records") as progress:
                 staging = stack.enter_context(staged(_counted(records, progress)))
             if repeated is _Repeated.ERROR:
                 _refuse_repetition(staging)
-        defaults.settle(staging)
-        patient = client.with_options(timeout=timeout)
-        _check(staging, ImportCheck(patient, repeated, staging.values_of), name)
+            defaults.settle(staging)
+            targets = Targets(patient)
+            for target, target_kind in sorted(defaults.kinds):
+                targets.expect(target, target_kind, doubts)
+            doubts.refuse()
+            _check(staging, ImportCheck(patient, targets, repeated, staging.values_of))
+            for target, target_kind in targets.create().items():
+                say(f"created the {target_kind} bucket '{printable(target)}'", stderr=True)
         importer = Importer(
             patient, overwrite=overwrite, repeated=repeated, values_of=staging.values_of
         )

@@ -13,6 +13,8 @@ from dynakv import DynakvError, StorageError
 from dynakv._common.escapes import printable, quoted
 from dynakv._common.reading import counted
 from dynakv._data.requests import reworded
+from dynakv._import.doubts import Doubts
+from dynakv._import.redis_caveats import EXPIRING_FIELDS
 from dynakv._import.redis_copy import RedisCopy
 from dynakv._import.redis_source import RedisSource, open_redis
 from dynakv._import.redis_target import RedisTarget
@@ -30,11 +32,13 @@ def _warn(text: str) -> None:
     say(f"dynakv: warning: {text}", stderr=True)
 
 
-def _check(source: RedisSource, target: RedisTarget) -> int:
+def _check(source: RedisSource, target: RedisTarget, doubts: Doubts) -> int:
     """Warn of the keys that will not be copied, and return the number of keys."""
     obstacles: Counter[str | None] = Counter()
     try:
-        with Progress("checking", source.check()) as progress:
+        total = source.check(doubts)
+        doubts.refuse()
+        with Progress("checking", total) as progress:
             for page in source.pages():
                 for key in page:
                     if key.is_supported:
@@ -89,20 +93,21 @@ def import_redis(
     timeout: float,
     *,
     overwrite: bool,
+    as_written: bool,
     as_json: bool,
 ) -> None:
     """Copy a database, and exit with an error unless all its keys were verified."""
     try:
         with open_redis(url, timeout) as source, closing(sqlite3.connect("")) as ledger:
             target = RedisTarget(client, bucket or f"db{source.database}", timeout)
-            total = _check(source, target)
+            total = _check(source, target, Doubts(as_written=as_written))
             copy = RedisCopy(source, target, ledger, overwrite=overwrite)
             _copy(copy, total)
-            warnings = [*source.warnings, *target.warnings(), *copy.caveats.warnings()]
+            warnings = [*target.warnings(), *copy.caveats.warnings()]
             not_copied = _report(copy, target.name, warnings, as_json=as_json)
             for warning in warnings:
                 _warn(warning)
-            if not_copied:
+            if not_copied or (EXPIRING_FIELDS in copy.caveats and not as_written):
                 raise typer.Exit(FAILED)
     except sqlite3.OperationalError as error:
         raise StorageError(

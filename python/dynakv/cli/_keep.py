@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Annotated
 
 import typer
 
-from dynakv import BackupStore, DynakvError
-from dynakv._admin.backup_admin import NO_SNAPSHOT
+from dynakv import BackupStore, BatchError, DynakvError
 from dynakv._admin.snapshot_source import is_snapshot
 from dynakv._common.reading import by_name
 from dynakv.cli._backups import Endpoint, info_as_data, summary_of
@@ -17,7 +17,7 @@ from dynakv.cli._errors import FAILED, error_as_data, reports_errors
 from dynakv.cli._options import At, Json, Timeout
 from dynakv.cli._output import print_data, print_table, say
 from dynakv.cli._progress import Progress
-from dynakv.cli._restore_report import early_warnings, print_report
+from dynakv.cli._restore_report import print_report
 
 __all__ = ["backup", "copy", "restore"]
 
@@ -32,7 +32,7 @@ _DryRun = Annotated[
 ]
 
 
-def _print_snapshots(made: dict[str, str | DynakvError], *, as_json: bool) -> None:
+def _print_snapshots(made: Mapping[str, str | DynakvError], *, as_json: bool) -> None:
     failed = {node: each for node, each in made.items() if isinstance(each, DynakvError)}
     if as_json:
         print_data(
@@ -66,7 +66,10 @@ def backup(
         typer.Option("--to", metavar="PLACE", help="A directory, or s3://BUCKET/PREFIX."),
     ] = None,
     no_resume: Annotated[
-        bool, typer.Option("--no-resume", help="Begin anew, even if a backup was interrupted.")
+        bool, typer.Option("--no-resume", help="Refuse NAME if that backup was interrupted.")
+    ] = False,
+    partial: Annotated[
+        bool, typer.Option("--partial", help="Go on although some writes are still in hints.")
     ] = False,
     endpoint_url: Endpoint = None,
     at: At = "127.0.0.1:7400",
@@ -86,15 +89,18 @@ def backup(
     """Back up the whole cluster to one place, or make a snapshot on each node.
 
     With --to, one compressed and checksummed backup is written to PLACE/NAME while requests
-    continue. After an interruption, the same command resumes it. See also dynakv backups.
+    continue. To resume an interrupted backup, give its NAME. See also dynakv backups.
 
     Without --to, each node makes a quick snapshot on its own disk.
     """
     if to is None:
-        if no_resume or endpoint_url is not None:
-            raise typer.BadParameter("--no-resume and --endpoint-url need --to")
+        if no_resume or partial or endpoint_url is not None:
+            raise typer.BadParameter("--no-resume, --partial and --endpoint-url need --to")
         with connect(at) as client:
-            made = client.admin.backup(name, timeout=timeout)
+            try:
+                made = client.admin.backup(name, timeout=timeout)
+            except BatchError as error:
+                made = error.results
         _print_snapshots(made, as_json=as_json)
         return
     if name in ("list", "verify", "prune"):
@@ -104,7 +110,12 @@ def backup(
     store = BackupStore(to, endpoint_url=endpoint_url)
     with connect(at, sessions=False) as client, Progress("backing up") as progress:
         info = client.admin.backup_to(
-            store, name, resume=not no_resume, timeout=limit, on_progress=progress.step
+            store,
+            name,
+            resume=not no_resume,
+            partial=partial,
+            timeout=limit,
+            on_progress=progress.step,
         )
     if as_json:
         print_data(info_as_data(info))
@@ -159,7 +170,10 @@ def restore(
     ] = None,
     dry_run: _DryRun = False,
     partial: Annotated[
-        bool, typer.Option("--partial", help="Accept an incomplete or damaged backup.")
+        bool,
+        typer.Option(
+            "--partial", help="Accept an incomplete or damaged backup, or the losses of --into."
+        ),
     ] = False,
     no_users: Annotated[
         bool, typer.Option("--no-users", help="Leave a cluster without users as it is.")
@@ -180,7 +194,6 @@ def restore(
     with (
         connect(at, timeout, sessions=False) as client,
         Progress("verifying") as progress,
-        early_warnings() as said,
     ):
         report = client.admin.restore(
             source,
@@ -195,7 +208,7 @@ def restore(
             users=not no_users,
             on_progress=progress.step,
         )
-    print_report(report, "restore", said, as_json=as_json)
+    print_report(report, "restore", as_json=as_json)
 
 
 @reports_errors
@@ -208,7 +221,11 @@ def copy(
     ] = False,
     dry_run: _DryRun = False,
     partial: Annotated[
-        bool, typer.Option("--partial", help="Succeed although TO cannot hold some keys.")
+        bool,
+        typer.Option(
+            "--partial",
+            help="Copy although TO cannot hold some keys or siblings, or writes are in hints.",
+        ),
     ] = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = _REQUEST_TIMEOUT_S,
@@ -217,14 +234,12 @@ def copy(
     """Copy the keys and collections of a bucket into another, with siblings and expiries.
 
     The copy is not a snapshot. A new bucket TO gets the properties of FROM. To change the conflict
-    mode, create TO first; the command then says beforehand what that loses.
+    mode, create TO first; the command writes nothing if that would lose data.
     """
     with (
         connect(at, timeout, sessions=False) as client,
         Progress("copying") as progress,
-        early_warnings() as said,
     ):
-        say(f"note: {NO_SNAPSHOT}", stderr=True)
         report = client.admin.copy_bucket(
             bucket,
             into,
@@ -234,4 +249,4 @@ def copy(
             timeout=timeout,
             on_progress=progress.step,
         )
-    print_report(report, "copy", [NO_SNAPSHOT, *said], as_json=as_json)
+    print_report(report, "copy", as_json=as_json)

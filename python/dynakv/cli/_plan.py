@@ -5,20 +5,32 @@ from __future__ import annotations
 import math
 import shlex
 import time
-import warnings
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
+from functools import partial
 from typing import Annotated, TypeVar
 
 import typer
 from rich.filesize import decimal
 
 import dynakv
-from dynakv._admin.data_loss import DataLossWarning
-from dynakv._admin.disk_use import DiskSpaceWarning, shortage_warning
-from dynakv._admin.member_changes import copy_bytes, database_shares, plan_change, unfinished_work
-from dynakv._admin.obstacles import down_members, listed, obstacles, unchecked_warning
+from dynakv._admin.disk_use import shortage
+from dynakv._admin.growth import raise_n
+from dynakv._admin.member_changes import (
+    begin_change,
+    copy_bytes,
+    database_shares,
+    plan_change,
+    unfinished_work,
+)
+from dynakv._admin.obstacles import (
+    STALL_TIMEOUT_S,
+    down_members,
+    listed,
+    obstacles,
+    unchecked_warning,
+)
 from dynakv._common.clock import monotonic
 from dynakv._common.reading import by_name
 from dynakv.cli._connecting import connect
@@ -78,6 +90,14 @@ _Dead = Annotated[
         help="Remove a permanently lost node without a handover of its data. Repeatable.",
     ),
 ]
+_N = Annotated[
+    int | None,
+    typer.Option(
+        "--n",
+        help="With --join, the new number of replicas. Required while it is below 3 and every "
+        "machine holds every key.",
+    ),
+]
 
 _StallTimeout = Annotated[
     float,
@@ -90,7 +110,6 @@ _StallTimeout = Annotated[
     ),
 ]
 
-_STALL_TIMEOUT_S = 30.0
 _LOOK_EVERY_S = 0.2
 _STATUSES_PER_S = 100  # each status lists all members, so large clusters are polled less often
 _TELL_EVERY_S = 1.0
@@ -122,6 +141,7 @@ def plan(
     zone: _Zone = None,
     dead: _Dead = None,
     *,
+    n: _N = None,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
     as_json: Json = False,
@@ -145,6 +165,7 @@ def plan(
         capacity=_pairs("--capacity NODE=SHARE", capacity, float),
         zone=_pairs("--zone NODE=ZONE", zone, str),
         dead=dead or (),
+        n=n,
         may_be_absent=True,
     )
     (_print_as_data if as_json else _print)(planned)
@@ -164,6 +185,7 @@ def change(
     zone: _Zone = None,
     dead: _Dead = None,
     *,
+    n: _N = None,
     wait: Annotated[
         bool, typer.Option("--wait/--no-wait", help="Wait until rebalancing is complete.")
     ] = True,
@@ -171,13 +193,14 @@ def change(
         bool,
         typer.Option(
             "--force",
-            help="Allow half or more of the members to be declared dead. If any of them is still "
-            "running, the cluster splits permanently.",
+            help="Proceed although keys lose their last replica, or the data does not fit, or half "
+            "of the members are declared dead. If one of that half is still running, the cluster "
+            "splits permanently.",
         ),
     ] = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 10.0,
-    stall_timeout: _StallTimeout = _STALL_TIMEOUT_S,
+    stall_timeout: _StallTimeout = STALL_TIMEOUT_S,
     as_json: Json = False,
 ) -> None:
     """Apply a membership change and rebalance the data while the cluster serves requests.
@@ -189,20 +212,22 @@ def change(
     the waiting, but the change continues.
     """
     with connect(at, timeout) as client:
-        planned = client.admin.plan(
+        admin = client.admin
+        planned = admin.plan(
             join=join or (),
             leave=leave or (),
             replace=_pairs("--replace OLD=NEW", replace, str),
             capacity=_pairs("--capacity NODE=SHARE", capacity, float),
             zone=_pairs("--zone NODE=ZONE", zone, str),
             dead=dead or (),
+            n=n,
         )
+        if planned._raises_n and not wait:
+            raise typer.BadParameter("--n is applied after the join, so it excludes --no-wait")
         if wait and stall_timeout and (leave or replace) and not dead:
             _check_handover(planned, client.admin.status())
         try:
-            with warnings.catch_warnings(action="ignore", category=DataLossWarning):
-                warnings.simplefilter("ignore", DiskSpaceWarning)
-                client.admin.commit(planned, force=force, timeout=timeout)
+            admin._run(begin_change(admin.layout, planned, force=force), timeout)
         except dynakv.QuorumTimeout:  # the change may still be chosen
             _tell(_consequences(planned))
             raise
@@ -210,8 +235,11 @@ def change(
             say(line, stderr=as_json)
         if not as_json:
             say(f"{_amount(planned)} are being moved")
+        await_moves = partial(_wait, client, stall_timeout, tells=not as_json)
+        if planned._raises_n:
+            raise_n(planned, admin.layout, lambda steps: admin._run(steps, timeout), await_moves)
         if wait:
-            _wait(client, stall_timeout, tells=not as_json)
+            await_moves()
         else:
             statuses = client.admin.status()
             _tell(obstacles(client.layout, statuses))
@@ -263,7 +291,7 @@ def wait_for_moves(
     *,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 5.0,
-    stall_timeout: _StallTimeout = _STALL_TIMEOUT_S,
+    stall_timeout: _StallTimeout = STALL_TIMEOUT_S,
 ) -> None:
     """Wait until rebalancing is complete, and report its progress."""
     with connect(at, timeout) as client:
@@ -331,8 +359,10 @@ def _warn(lines: Sequence[str]) -> None:
 def _consequences(planned: dynakv.Plan) -> list[str]:
     """Return what declaring members dead costs, and which disks and quorums are too small."""
     lines = [f"{'DATA LOSS' if x.slots_lost else 'warning'}: {x}" for x in planned.data_loss]
-    if shortage := shortage_warning(planned.disk_use):
-        lines.append(f"warning: {shortage}")
+    if short := shortage(planned.disk_use):
+        lines.append(f"warning: {short}")
+    if question := planned._question_of_n:
+        lines.append(question)
     if warning := planned.local_quorum_warning:
         lines.append(f"warning: {warning}")
     if planned.cancels_change:

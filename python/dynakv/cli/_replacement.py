@@ -5,7 +5,6 @@ from __future__ import annotations
 import errno
 import os
 import re
-import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -29,10 +28,10 @@ def partial_path(file: str) -> Path:
 
 
 @contextmanager
-def _open_locked(partial: Path, mode: int) -> Iterator[IO[bytes]]:
+def _open_locked(partial: Path) -> Iterator[IO[bytes]]:
     """The lock stays if the block closes the stream, as it must before Windows renames the file."""
     with (
-        os.fdopen(open_for_update(partial, mode), "r+b") as stream,
+        os.fdopen(open_for_update(partial, 0o600), "r+b") as stream,
         locked(partial, stream.fileno()) as is_ours,
     ):
         try:  # its last holder may have renamed it between the open and the lock
@@ -49,26 +48,21 @@ def replacing(file: str, *, resume: bool) -> Iterator[IO[bytes]]:
     """Give a stream on `partial_path`, which takes the place of `file` if the block succeeds.
 
     After a failure the partial file stays, unless it is empty. With `resume` the stream begins with
-    the content of that file or, if there is none, of `file`.
+    the content of that file. A new file is readable only by its owner.
 
     Raises
     ------
     OSError
     """
     target, partial = Path(os.path.realpath(file)), partial_path(file)
-    old = target.stat() if target.exists() or (resume and not partial.exists()) else None
+    old = target.stat() if target.exists() else None
     if old is not None and not os.access(target, os.W_OK):
         raise OSError(errno.EACCES, os.strerror(errno.EACCES))
-    starts_from_target = resume and not partial.exists()
-    with _open_locked(partial, 0o666 if old is None else 0o600) as stream:
+    with _open_locked(partial) as stream:
         try:
             if old is not None:
                 copy_permissions(old, stream.fileno())
-            if starts_from_target:
-                with target.open("rb") as content:
-                    shutil.copyfileobj(content, stream)
-                stream.seek(0)
-            elif not resume:
+            if not resume:
                 stream.truncate()
             yield stream
             stream.flush()
@@ -82,7 +76,7 @@ def replacing(file: str, *, resume: bool) -> Iterator[IO[bytes]]:
             with suppress(OSError):
                 stream.close()
             with suppress(FileNotFoundError):
-                if starts_from_target or partial.stat().st_size == 0:
+                if partial.stat().st_size == 0:
                     partial.unlink()
             raise
     with suppress(OSError):  # the file is in place, and not every directory can be synced

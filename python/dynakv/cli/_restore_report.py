@@ -2,36 +2,19 @@
 
 from __future__ import annotations
 
-import warnings
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from typing import Any, Literal
 
-from dynakv import RestoreReport, UsageWarning
+from dynakv import RestoreReport
 from dynakv._common.escapes import quoted
 from dynakv._common.reading import counted
 from dynakv.cli._encodings import bytes_as_data
 from dynakv.cli._output import print_data, say
 
-__all__ = ["early_warnings", "print_report"]
+__all__ = ["print_report"]
 
 _SKIPPED_SHOWN = 5
 _DONE = {"restore": "restored", "copy": "copied"}
-
-
-@contextmanager
-def early_warnings() -> Iterator[list[str]]:
-    """Print each warning at once, before the work that it is about; yield the list of them."""
-    said: list[str] = []
-
-    def show(message: Warning | str, *_: object, **__: object) -> None:
-        said.append(str(message))
-        say(f"dynakv: warning: {message}", stderr=True)
-
-    with warnings.catch_warnings():
-        warnings.simplefilter("always", UsageWarning)
-        warnings.showwarning = show
-        yield said
 
 
 def _name_as_data(parts: Sequence[bytes]) -> dict[str, Any]:
@@ -44,10 +27,8 @@ def _name(parts: Sequence[bytes]) -> str:
     return "/".join(map(quoted, parts))
 
 
-def print_report(
-    report: RestoreReport, work: Literal["restore", "copy"], said: Sequence[str], *, as_json: bool
-) -> None:
-    """Print the report, in text without the notes that have been `said`."""
+def print_report(report: RestoreReport, work: Literal["restore", "copy"], *, as_json: bool) -> None:
+    """Print the report as text or as JSON."""
     if as_json:
         lists = ("skipped_keys", "skipped_items", "changed_keys", "changed_items")
         names = {name: list(map(_name_as_data, getattr(report, name))) for name in lists}
@@ -76,8 +57,7 @@ def print_report(
     if len(report.sources) == 1:
         say(f"source: {report.sources[0]}")
     for note in report.notes:
-        if note not in said:
-            say(f"note: {note}")
+        say(f"note: {note}")
     is_partial = "would be partial" if report.dry_run else "is partial"
     for missing in report.missing:
         say(f"dynakv: warning: the {work} {is_partial}: {missing}", stderr=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import sys
 from itertools import islice
 from typing import Annotated, Any
 
@@ -21,7 +22,33 @@ from dynakv.cli._output import print_data, print_fields, print_table, say, write
 from dynakv.cli._progress import Progress
 from dynakv.cli._quorums import ReadQuorum, as_quorum
 
-__all__ = ["after_option", "delete_all", "print_key", "scan", "start_key", "values_as_data"]
+__all__ = [
+    "Limit",
+    "after_option",
+    "delete_all",
+    "limit_of",
+    "print_key",
+    "scan",
+    "start_key",
+    "values_as_data",
+]
+
+_TERMINAL_LIMIT = 1000
+
+Limit = Annotated[
+    int | None,
+    typer.Option(
+        "--limit",
+        min=1,
+        max=1 << 62,
+        help=f"Maximum number to list. Default: {_TERMINAL_LIMIT:,} on a terminal, otherwise all.",
+    ),
+]
+
+
+def limit_of(given: int | None) -> int | None:
+    """Return how many results to list. A program that reads them would not notice a cut."""
+    return given or (_TERMINAL_LIMIT if sys.stdout.isatty() else None)
 
 
 def values_as_data(found: dynakv.GetResult[bytes]) -> dict[str, Any]:
@@ -31,7 +58,8 @@ def values_as_data(found: dynakv.GetResult[bytes]) -> dict[str, Any]:
         for each in found.siblings
     ]
     typed = {} if found.type == "value" else {"type": found.type}
-    return {**bytes_as_data("key", found.key), **typed, "values": values}
+    within = {} if found.collection is None else bytes_as_data("collection", found.collection)
+    return {**within, **bytes_as_data("key", found.key), **typed, "values": values}
 
 
 def start_key(after: str | None, after_base64: str | None) -> bytes | None:
@@ -55,12 +83,18 @@ def after_option(key: bytes) -> str:
 
 def print_key(found: dynakv.GetResult[bytes], *, values: bool, null: bool) -> None:
     """Print a key, and its values if they are wanted."""
+    if found.collection is not None and null:
+        raise dynakv.ConfigError(
+            f"-0 cannot print the item {quoted(found.key)} of the collection "
+            f"{quoted(found.collection)}, which would be taken for a key; use --json"
+        )
     raws = [printed_value(found, sibling) for sibling in found.siblings] if values else []
     if null and raws:  # pairs, since the reader cannot know how many siblings follow
         for raw in raws:
             print_fields(found.key, raw, null=True)
     else:
-        print_fields(found.key, *raws, null=null)
+        within = () if found.collection is None else (found.collection,)
+        print_fields(*within, found.key, *raws, null=null)
 
 
 def _print_sizes(bucket: str, sizes: list[dynakv.KeySize], *, as_json: bool) -> None:
@@ -102,12 +136,15 @@ def scan(
             help="Continue after this Base64-encoded key; for binary keys.",
         ),
     ] = None,
-    limit: Annotated[
-        int, typer.Option("--limit", min=1, help="Maximum number of keys to list.")
-    ] = 1000,
+    limit: Limit = None,
     values: Annotated[bool, typer.Option("--values", help="Also print the values.")] = False,
     siblings: Annotated[
-        bool, typer.Option("--siblings", help="List only keys with several concurrent values.")
+        bool,
+        typer.Option(
+            "--siblings",
+            help="List only keys with several concurrent values, and then such items, each "
+            "after its partition key.",
+        ),
     ] = False,
     largest: Annotated[
         int | None,
@@ -153,23 +190,27 @@ def scan(
         found = client.bucket(bucket).scan(
             text_as_bytes(prefix), after=behind, siblings=siblings, r=as_quorum(r), timeout=timeout
         )
-        last = b""
+        last = None
         shown = []
-        for each in islice(found, limit):
-            last = each.key
+        for each in islice(found, limit_of(limit)):
+            last = each
             if as_json:
                 shown.append(values_as_data(each))
             else:
                 print_key(each, values=values, null=null)
         has_more = next(found, None) is not None
-        is_empty = not last and behind is None and not siblings
+        is_empty = last is None and behind is None and not siblings
         if is_empty and not hint_at_collections(client, bucket):
             hint_at_empty_bucket(client, bucket)
+    # Only a key can be a cursor.
+    cursor = last.key if has_more and last is not None and last.collection is None else None
     if as_json:
-        more = bytes_as_data("after", last) if has_more else {}
+        more = bytes_as_data("after", cursor) if cursor else {"more": True} if has_more else {}
         print_data({"bucket": bucket, "keys": shown, **more})
+    elif cursor:
+        say(f"More keys remain; go on with {after_option(cursor)}", stderr=True)
     elif has_more:
-        say(f"More keys remain; go on with {after_option(last)}", stderr=True)
+        say("More items remain; raise --limit", stderr=True)
 
 
 def delete_all(

@@ -11,14 +11,13 @@ from dataclasses import asdict
 from rich.text import Text
 
 import dynakv
-from dynakv._admin.clock_health import wrong_clocks
 from dynakv._admin.datacenter_lag import datacenter_lags
 from dynakv._admin.disk_health import corruption, space_warning
 from dynakv._admin.member_changes import missing_moves
 from dynakv._admin.mismatches import mismatches
 from dynakv._admin.obstacles import unchecked_warning
 from dynakv._admin.sick_nodes import sick_nodes, symptoms
-from dynakv._admin.verdict import verdict
+from dynakv._admin.verdict import other_findings, verdict
 from dynakv._common.escapes import printable
 from dynakv._common.reading import by_name, counted, readable_size
 from dynakv._server.status import state_in_words
@@ -239,7 +238,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     findings = [
         *sick_nodes(nodes),
         *corruption(nodes),
-        *wrong_clocks(nodes),
+        *other_findings(nodes),
         *mismatches(layout, nodes),
     ]
     differing = [str(each) for each in findings]

@@ -9,6 +9,8 @@ from pathlib import Path
 import dynakv
 import pytest
 
+from tests.batches import outcomes_of
+
 typer_testing = pytest.importorskip("typer.testing")
 
 from dynakv.cli._app import app  # noqa: E402
@@ -72,7 +74,7 @@ def test_what_a_fallback_keeps_is_in_its_backup(old: dynakv.LocalCluster) -> Non
         for owner in owners[:2]:
             old.kill(owner)
         kv.put("cart", b"milk", timeout=10)
-        made = kv.admin.backup()
+        made = outcomes_of(kv.admin.backup)
     old.kill(owners[2])
     lacking = {f"n{owner}" for owner in owners}
     left = [each for node, each in made.items() if node not in lacking and isinstance(each, str)]
@@ -88,13 +90,13 @@ def test_backups_that_cannot_be_made(old: dynakv.LocalCluster) -> None:
     with old.client() as kv:
         assert all(isinstance(each, str) for each in kv.admin.backup("once").values())
         for name, text in (("once", "exists"), ("../up", "letters"), ("", "letters")):
-            for error in kv.admin.backup(name).values():
+            for error in outcomes_of(kv.admin.backup, name).values():
                 assert isinstance(error, dynakv.ConfigError)
                 assert text in str(error)
 
 
 def test_a_node_in_memory_has_no_backup(kv: dynakv.Client, tmp_path: Path) -> None:
-    for error in kv.admin.backup().values():
+    for error in outcomes_of(kv.admin.backup).values():
         assert isinstance(error, dynakv.ConfigError)
     with pytest.raises(dynakv.ConfigError):
         kv.admin.restore([tmp_path / "nothing"])

@@ -162,8 +162,8 @@ def test_a_forced_change_names_the_buckets_that_lose_data():
         assert slots / 16_384 == pytest.approx(1 / 3, abs=0.03)  # the nodes' IDs are random
         loss = f"bucket 'two' loses about {slots / 16_384 * 100:.3g}% of its keys ({slots:,} of"
         assert loss in repr(planned)
-        with pytest.raises(dynakv.DataLossWarning, match="bucket 'two' loses"):
-            kv.admin.commit(planned, force=True)  # warnings are errors here, so nothing changes
+        with pytest.raises(dynakv.ConfigError, match=r"bucket 'two' loses.*no majority is left"):
+            kv.admin.commit(planned)
 
         change = ["--dead", "n1", "--dead", "n2", "--join", "n3", "--join", "n4"]
         as_data = json.loads(run(cluster, "cluster", "plan", *change, "--json").stdout)
@@ -186,8 +186,24 @@ def test_plan_and_commit_report_the_loss_before_anything_changes():
         said = run(cluster, "cluster", "plan", "--dead", "n1").stdout
         assert re.search("DATA LOSS: bucket 'one' loses about 2", said)
         assert "default properties" not in said
-        with cluster.client() as kv, pytest.raises(dynakv.DataLossWarning, match="'one' loses"):
-            kv.admin.commit(kv.admin.plan(dead=["n1"]))  # warnings are errors here
+        kv = cluster.client()
+        kill(cluster, kv, 1)
+        refused = run(cluster, "cluster", "change", "--dead", "n1")
+        assert refused.exit_code == 2
+        assert re.search("'one' loses.*--force", refused.stderr)
+        assert len(kv.admin.plan().before.members) == 4
+        assert len(kv.admin.commit(kv.admin.plan(dead=["n1"]), force=True).members) == 3
+
+
+def test_lack_of_space_blocks_a_leave_but_no_removal_of_the_dead():
+    sim = dynakv.Simulation(4, seed=1)
+    admin, full = sim.client().admin, (dynakv.DiskUse("n0", 100, 80, 120, 120, 90),)
+    with pytest.raises(dynakv.ConfigError, match=r"does not fit: n0.*--force"):
+        admin.commit(replace(admin.plan(leave=["n3"]), disk_use=full))
+    assert sim.layout.stage == "settled"
+    sim.kill(3)
+    sim.run_for(30)
+    assert len(admin.commit(replace(admin.plan(dead=["n3"]), disk_use=full)).members) == 3
 
 
 def test_an_incomplete_replica_does_not_count_as_a_survivor(kv):

@@ -229,8 +229,7 @@ def test_it_keeps_the_volume_of_a_member_that_is_declared_dead(was_given_up, dow
         scaled.sim.crash(3)
     scaled.sim.run_for(down_s)
     scaled.step(3)
-    with pytest.warns(dynakv.DataLossWarning):
-        admin.commit(admin.plan(dead=["n3"]))
+    admin.commit(admin.plan(dead=["n3"]), force=True)
     scaled.check(3)
     scaled.run(4, until="waiting")
     assert scaled.sim.replicas(key, bucket="solo")[3].values == [b"the only replica"]

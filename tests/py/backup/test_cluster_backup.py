@@ -10,7 +10,6 @@ import stat
 import subprocess
 import sys
 import threading
-from datetime import timedelta
 
 import dynakv
 import pytest
@@ -50,12 +49,12 @@ def test_without_a_quorum_it_stays_incomplete_and_resumes(new_cluster, tmp_path)
             if done and cluster.running[node]:
                 cluster.kill(node)
 
-    with pytest.raises(dynakv.QuorumError, match=r"bucket 'default'.*is incomplete"):
+    with pytest.raises(dynakv.QuorumError, match=r"bucket 'default'.*is incomplete") as failed:
         kv.admin.backup_to(tmp_path, timeout=0.5, on_progress=kill_two)
     assert [each.state for each in dynakv.BackupStore(tmp_path).list()] == ["incomplete"]
     assert cluster.nodes[0].metrics()["node.last_backup_time"] == 0
     cluster.restart(1)
-    info = kv.admin.backup_to(tmp_path, timeout=30)
+    info = kv.admin.backup_to(tmp_path, failed.value.message.split()[-1], timeout=30)
     assert (info.state, info.keys, info.resumed) == ("complete", 2000, True)
     cluster.kill(0)
     cluster.restart(0)
@@ -79,13 +78,13 @@ def test_resuming_keeps_intact_chunks_and_replaces_a_torn_one(filled, tmp_path, 
     first, second = sorted(tmp_path.glob("*/chunks/*"))
     second.write_bytes(second.read_bytes()[:50])
     before = first.stat()
-    info = filled.admin.backup_to(tmp_path)
+    info = filled.admin.backup_to(tmp_path, first.parent.parent.name)
     assert (info.resumed, info.keys) == (True, 710)
     assert (first.stat().st_ino, first.stat().st_mtime_ns) == (before.st_ino, before.st_mtime_ns)
     assert dynakv.BackupStore(tmp_path).verify().state == "complete"
 
 
-def test_what_is_not_resumed(filled, new_cluster, tmp_path, interrupt, monkeypatch):
+def test_what_is_not_resumed(filled, new_cluster, tmp_path, interrupt):
     interrupt(filled, tmp_path, "first")
     _, other = new_cluster()
     with pytest.raises(dynakv.ConfigError, match="another cluster"):
@@ -93,13 +92,22 @@ def test_what_is_not_resumed(filled, new_cluster, tmp_path, interrupt, monkeypat
     assert not other.admin.backup_to(tmp_path).resumed
     with pytest.raises(dynakv.ConfigError, match="exists"):
         filled.admin.backup_to(tmp_path, "first", resume=False)
-    monkeypatch.setattr(writer, "RESUME_AGE_MAX", timedelta(0))
     assert not filled.admin.backup_to(tmp_path).resumed
     assert filled.admin.backup_to(tmp_path, "first").resumed
     with pytest.raises(dynakv.ConfigError, match="exists"):
         filled.admin.backup_to(tmp_path, "first")
     with pytest.raises(dynakv.ConfigError, match="itself a backup"):
         filled.admin.backup_to(tmp_path / "first")
+
+
+def test_an_interrupted_command_prints_the_name(filled, run_cli, tmp_path, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(writer, "_save_keys", interrupt)
+    at = filled.layout.members[0].address
+    said = run_cli("backup", "--to", tmp_path, "--at", at, exits=130).stderr
+    assert f"with the name {dynakv.BackupStore(tmp_path).list()[0].name}" in said
 
 
 KILLED = """
@@ -117,7 +125,7 @@ def counting(write):
     return wrapped
 for kind in (storage.Directory, s3.S3Folder):
     kind.write = counting(kind.write)
-dynakv.connect(sys.argv[1]).admin.backup_to(sys.argv[2])
+dynakv.connect(sys.argv[1]).admin.backup_to(sys.argv[2], "b")
 """
 
 
@@ -132,7 +140,7 @@ def test_a_killed_backup_is_resumed_at_once(filled, new_cluster, store, content,
     left = [each.state for each in store.list()]
     # In S3, the first write is only the lease.
     assert left == ([] if writes == 1 and store.location.startswith("s3:") else ["incomplete"])
-    assert filled.admin.backup_to(store).resumed == bool(left)
+    assert filled.admin.backup_to(store, "b").resumed == bool(left)
     _, restored = new_cluster()
     assert restored.admin.restore(store) == 710
     assert content(restored) == content(filled)
@@ -163,7 +171,7 @@ def test_the_lease_of_another_machine_expires(filled, s3, s3_server, interrupt, 
     store._folder.child("b").write("lease.json", b'{"space": "elsewhere", "pid": 1}')
     assert store.list()[0].state == "running"
     monkeypatch.setattr(s3_module, "_LEASE_S", -5.0)
-    assert filled.admin.backup_to(store).resumed
+    assert filled.admin.backup_to(store, "b").resumed
 
 
 @pytest.mark.parametrize(

@@ -21,6 +21,7 @@ def test_an_import_does_not_collect_all_values_of_a_key(run_cli, kv, key, monkey
     lines = "\n".join(json.dumps({"key": key, "value": str(i)}) for i in range(20)).encode()
     assert "--repeated" in run_cli("import", "--bucket", "b", stdin=lines, exits=1).stderr
     assert not kv.bucket("b").get(key).exists
-    said = run_cli("import", "--bucket", "votes", "--json", stdin=lines).stdout
+    assert "--repeated" in run_cli("import", "--bucket", "votes", stdin=lines, exits=2).stderr
+    said = run_cli("import", "--bucket", "votes", "--repeated=last", "--json", stdin=lines).stdout
     assert json.loads(said)["values_dropped"] == 19
     assert kv.bucket("votes").get(key).value == b"19"

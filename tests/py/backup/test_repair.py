@@ -3,7 +3,6 @@
 import asyncio
 import itertools
 import json
-import warnings
 
 import dynakv
 import pytest
@@ -111,7 +110,7 @@ def test_an_unclear_selection_is_refused_before_the_backup_is_read(kv, arguments
 
 
 @pytest.mark.parametrize(("source", "target"), list(itertools.product(POLICIES, [None, *POLICIES])))
-def test_a_copy_keeps_all_that_it_does_not_warn_of(new_cluster, source, target):
+def test_a_copy_keeps_everything_unless_a_loss_is_accepted(new_cluster, source, target):
     _, kv = new_cluster(
         buckets={"a": POLICIES[source], **({"b": POLICIES[target]} if target else {})}
     )
@@ -127,14 +126,17 @@ def test_a_copy_keeps_all_that_it_does_not_warn_of(new_cluster, source, target):
     for value in (b"first", b"last"):
         kv.session().bucket("a").put("fork", value)
     loses_types = source in TYPED and target not in TYPED
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        report = kv.admin.copy_bucket("a", "b", partial=True)
-    said = " ".join(str(each.message) for each in caught)
-    assert ("written last" in said) == (source == "siblings" != target)
-    assert ("sets and maps are left out" in said) == loses_types
-    assert ("collections are left out" in said) == (target == "lww" != source)
-    assert bool(report.missing) == (loses_types or target == "lww" != source)
+    loses_siblings, loses_keys = (
+        source == "siblings" != target,
+        loses_types or target == "lww" != source,
+    )
+    if loses_siblings or loses_keys:
+        with pytest.raises(dynakv.ConfigError, match="Nothing was written; --partial"):
+            kv.admin.copy_bucket("a", "b")
+        assert values(b) == {}
+    said = " ".join(kv.admin.copy_bucket("a", "b", partial=loses_siblings or loses_keys).missing)
+    assert ("only the last sibling of 1 key: fork" in said) == loses_siblings
+    assert ("cannot hold" in said) == loses_keys
     assert b.properties.conflict == POLICIES[target]["conflict"]
     forks = [b"first", b"last"] if source == target == "siblings" else [b"last"]
     assert sorted(b.get("fork").values) == forks
@@ -165,11 +167,10 @@ def test_redis_containers_are_copied_only_into_a_single_partition(new_cluster, r
     assert kv.admin.copy_bucket("db0", "db1").restored == 2
     with redis.Redis(host, int(port), db=1) as client:
         assert client.llen("jobs") == 3000
-    failed = run_cli("bucket", "copy", "db0", "typed", "--at", cluster.addresses[0], exits=2)
-    note, warning, error = failed.stderr.splitlines()
-    assert "not a snapshot" in note
-    assert "lists, sorted sets and streams are left out" in warning
-    assert "cannot hold 1 key: jobs" in error
+    command = "bucket", "copy", "db0", "typed", "--at", cluster.addresses[0]
+    assert "cannot hold 1 key: jobs" in run_cli(*command, exits=2).stderr
+    assert values(kv.bucket("typed")) == {}
+    assert "cannot hold 1 key: jobs" in run_cli(*command, "--partial").stderr
     assert values(kv.bucket("typed")) == {"plain": [b"1"]}
 
 
@@ -218,3 +219,16 @@ def test_empty_results_give_a_hint(new_cluster, run_cli):
     assert "did you mean 'inbox'?" in hint("scan", "--bucket", "inbx")
     assert "did you mean 'inbox'?" in hint("get", "k", "--bucket", "inbx", exits=1)
     assert not hint("get", "k", "--bucket", "inbox", exits=1)
+
+
+def test_a_restore_leaves_out_users_only_if_asked(new_cluster, tmp_path):
+    _, old = new_cluster(tls=True)
+    old.admin.grant("client", "admin")
+    old.put("k", b"secret")
+    old.admin.backup_to(tmp_path)
+    _, kv = new_cluster()
+    with pytest.raises(dynakv.ConfigError, match=r"no TLS.*--no-users"):
+        kv.admin.restore(tmp_path)
+    assert "k" not in kv
+    assert kv.admin.restore(tmp_path, users=False).users == "not restored"
+    assert kv["k"] == b"secret"

@@ -88,7 +88,9 @@ def test_a_node_that_dies_is_not_waited_for(new_cluster, monkeypatch):
         return statuses
 
     monkeypatch.setattr("dynakv._admin.snapshots.probe", kill_after_the_first)
-    made = kv.admin.backup("monday")
+    with pytest.raises(dynakv.BatchError, match="1 of 2 nodes made no snapshot; n1") as failed:
+        kv.admin.backup("monday")
+    made = failed.value.results
     assert made["n0"].endswith("monday")
     assert "went down" in str(made["n1"])
 

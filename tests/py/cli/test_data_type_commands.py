@@ -56,4 +56,5 @@ def test_export_and_import_keep_types_and_expiry(run_cli, tmp_path):
         bucket.counter("count").add()
         run_cli("import", file, *at)
         assert bucket.counter("count").get() == 1 - 2**63
-    assert "needs a crdt bucket" in run_cli("import", file, exits=2).stderr
+    earlier = file.read_text().replace('"bucket_kind": "crdt", ', "")
+    assert "needs a crdt bucket" in run_cli("import", stdin=earlier, exits=2).stderr

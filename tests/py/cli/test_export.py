@@ -68,10 +68,56 @@ def test_a_failed_export_keeps_the_old_file_and_can_be_continued(
 
 @pytest.mark.parametrize("content", ["yesterday\n", "yesterday"])
 def test_another_kind_of_file_is_not_continued(run_cli, file, key, content):
-    file.write_text(content)
+    partial = file.with_name("all.jsonl.partial")
+    partial.write_text(content)
     assert "line 1" in run_cli("export", file, "--bucket", key, "--continue", exits=2).stderr
-    assert file.read_text() == content
-    assert list(file.parent.iterdir()) == [file]
+    assert (file.read_text(), partial.read_text()) == ("yesterday\n", content)
+
+
+def test_a_complete_export_is_not_continued(run_cli, file, kv, key):
+    run_cli("export", file, "--bucket", key)
+    kv.bucket(key).put_many({f"k{n}": b"new" for n in range(10)})
+    run_cli("export", file, "--bucket", key, "--continue")
+    assert file.read_text().count('"new"') == 10
+
+
+@pytest.mark.posix
+def test_a_new_export_is_private(run_cli, file, key):
+    file.unlink()
+    run_cli("export", file, "--bucket", key)
+    assert stat.S_IMODE(file.stat().st_mode) == 0o600
+
+
+def test_a_stream_that_is_not_utf8_gets_only_ascii(run_cli, kv, key, monkeypatch):
+    kv.bucket(key).put("Zoë", "Malmö 😀".encode())
+    monkeypatch.setattr(_export, "writes_utf8", lambda: False)
+    line = run_cli("export", "--bucket", key).stdout
+    assert line.isascii()
+    assert json.loads(line).items() >= {"key": "Zoë", "value": "Malmö 😀"}.items()
+
+
+KINDS = {name: {"conflict": name} for name in ("siblings", "lww", "crdt", "strong")}
+KINDS["database"] = {"conflict": "strong", "single_partition": True}
+
+
+@pytest.mark.parametrize("default", ["siblings", "lww"])
+def test_an_import_creates_the_kind_of_each_bucket_or_refuses(run_cli, default):
+    with dynakv.LocalCluster(1, storage="memory", buckets=KINDS) as old:
+        for name in KINDS:
+            old.client().bucket(name).put("k", b"v")
+        lines = run_cli("export", "--at", old.addresses[0]).stdout
+    with dynakv.LocalCluster(1, storage="memory", conflict=default) as new:
+        kv, command = new.client(), ("import", "--at", new.addresses[0])
+        kv.bucket("strong").put("other", b"v")
+        assert "name the kind strong" in run_cli(*command, stdin=lines, exits=2).stderr
+        assert (kv.buckets(), kv.admin.buckets()) == (["strong"], {})
+        kv.admin.drop_bucket("strong")
+        run_cli(*command, stdin=lines)
+        run_cli(*command, "--bucket", "moved", stdin=lines.splitlines()[0])
+        kv = new.client()
+        for name, wanted in (KINDS | {"moved": KINDS["crdt"]}).items():
+            assert vars(kv.bucket(name).properties).items() >= wanted.items()
+            assert kv.bucket(name)["k"] == b"v"
 
 
 @pytest.mark.posix

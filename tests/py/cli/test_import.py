@@ -17,6 +17,7 @@ from dynakv._import import check as _import_check
 from dynakv._import import importer as _importer
 from dynakv._import import records as _records
 from dynakv._import import text_input as _text_input
+from dynakv._import.doubts import Doubts
 
 CONTENT = {b"a": ['Köln, "old"'.encode()], b"007": [b"1.50"]}
 JSONL = '{"key": "a", "value": "Köln, \\"old\\""}\n{"key": "007", "value": "1.50"}\n'
@@ -39,11 +40,10 @@ def stored(kv, key):
 def records(tmp_path, data):
     path = tmp_path / "input"
     path.write_bytes(data.encode() if isinstance(data, str) else data)
-    with _text_input.open_text(str(path), None) as text:
-        schema = _records.Schema(bucket="b")
-        yield from _records.read_records(
-            "", text, schema, kind="auto", delimiter=None, quotes=True, notify=print
-        )
+    doubts = Doubts(as_written=False)
+    reader = _records.RecordReader(_records.Schema(bucket="b"), doubts)
+    yield from reader.read("", _text_input.read_text(str(path), None), print)
+    doubts.refuse()
 
 
 TEXTS = {
@@ -55,11 +55,10 @@ TEXTS = {
     "concatenated files": JSONL.replace("\n", "\n\ufeff"),
     "CSV": CSV,
     "semicolons": 'sep=;\nKey;Value;\na;"Köln, ""old""";\n007;1.50;\n;;\n',
-    "TSV": 'value\tnote\tkey\nKöln, "old"\tx,y;z\ta\n1.50\t\t007\n',
+    "TSV": 'value\tnote\tkey\nKöln, "old"\t\ta\n1.50\t\t007\n',
     "title and empty rows": "Cities, by key\n\n,\n" + CSV.replace("\n", "\n\n,\n"),
     "repeated header": CSV.replace("007", "key,value\n007"),
-    "aligned": ' key | value\n-----+------\n a   | Köln, "old"\n 007 | 1.50  \n',
-    "spaces after commas": 'key, value\na, "Köln, ""old"""\n007, 1.50\n',
+    "spaces in the header": CSV.replace("key,value", " key , value"),
 }
 FORMS = [
     *(lambda text, name=name: text.encode(name) for name in ("utf-8-sig", "utf-16", "utf-32")),
@@ -100,6 +99,12 @@ def test_json_values_are_stored_as_json(load, kv, key):
         ("key:value\nk:a,b\n", ["--delimiter", ":"], b"a,b"),
         ('key,value\nk," a\r\nb "\n', [], b" a\r\nb "),
         ("key,value\nk,\n", [], b""),
+        ('key,value,"a, b"\nk,  v,x\n', ["--value-column", "value"], b"  v"),
+        (",key,,\n7,k,,x\n", ["--whole-record"], b'{"column 1":"7","key":"k","column 4":"x"}'),
+        (",value\nk,v\n", ["--key-column", "column 1"], b"v"),
+        ('key\tvalue\nk\t"a\nb"\n', [], b"a\nb"),
+        ('{"key": "k", "value": "v", "note": null}', [], b"v"),
+        ('{"id": {"S": "k"}, "value": "v"}', ["--key-column", "id.S"], b"v"),
         ("key_base64,value_base64\naw==,/wA=\n", [], b"\xff\0"),
     ],
 )
@@ -132,8 +137,13 @@ GOOD = '{"key": "k", "value": "v"}\n'
         (GOOD + '{"key": "k", "value": 1, "ttl": -5}', "line 2: ttl is -5"),
         ("[\n" + GOOD, "line 3: expected ',' or ']' in the JSON array, but the file ends"),
         (GOOD.encode() * 900 + b'{"key": "\xe9"}', "line 901: byte 0xe9 is not valid utf-8"),
-        (gzip.compress(GOOD.encode() * 900)[:-9], "cannot read the gzip data"),
-        (b"PK\x03\x04rest", "ZIP archive or an Excel workbook"),
+        (gzip.compress(GOOD.encode() * 900)[:-9], "cannot read it: Compressed file ended"),
+        (b"PK\x03\x04\xfe", "line 1: byte 0xfe is not valid utf-8"),
+        (GOOD + '{"Key": "k", "KEY": "l", "value": 1}', "line 2: both 'Key' and 'KEY' can mean"),
+        ("key,Value,VALUE\nk,a,b\n", "both 'Value' and 'VALUE' can mean"),
+        (GOOD + '{"key": "l", "value": 1, "bucket_kind": "x"}', "line 2: 'bucket_kind' is 'x'"),
+        (" key | value\n-----+------\n a   | b\n", "line 2: the header in line 1 has 2 columns"),
+        ('key, value\na, "b, c"\n', "line 2: spaces surround a cell"),
         ("id,name\n1,Ann\n", "line 1: expected a CSV or TSV header"),
         ("key,value,key\n", "line 1: the header has the column 'key' twice"),
         ('key,value\nk,"a\nb"\nl,a,b\n', "line 4: the header in line 1 has 2 columns"),
@@ -189,9 +199,11 @@ def test_repeated_keys_can_be_refused(load, stored):
     assert stored() == {}
 
 
-def test_an_lww_bucket_takes_the_last_value_and_says_so(run_cli, kv, key):
-    done = run_cli("import", "--bucket", "votes", stdin=f"key,value\n{key},b\n{key},a\n")
-    assert "dropped 1 value" in done.stdout
+def test_a_bucket_without_siblings_drops_a_value_only_if_asked(run_cli, kv, key):
+    command, table = ("import", "--bucket", "votes"), f"key,value\n{key},b\n{key},b\n{key},a\n"
+    assert "--repeated last" in run_cli(*command, stdin=table, exits=2).stderr
+    assert key not in kv.bucket("votes")
+    assert "dropped 2 values" in run_cli(*command, "--repeated", "last", stdin=table).stdout
     assert kv.bucket("votes")[key] == b"a"
 
 
@@ -241,29 +253,55 @@ def test_an_array_on_one_line_is_streamed(tmp_path):
 def test_a_token_may_straddle_the_read_window(tmp_path):
     tail = '", "value": [true, -1.5e3, "\\ud83d\\ude00", null]}'
     for shift in range(len(tail)):
-        padding = "x" * (_text_input.PIECE_CHARS - len('{"key": "k", "pad": "') - shift)
-        (record,) = records(tmp_path, '{"key": "k", "pad": "' + padding + tail)
+        padding = " " * (
+            _text_input.PIECE_CHARS - len('{"key": "k", "content_type": "", "ttl": "') - shift
+        )
+        (record,) = records(tmp_path, '{"key": "k", "content_type": "", "ttl": "' + padding + tail)
         assert record.value.decode() == '[true,-1.5e3,"😀",null]'
 
 
 @pytest.mark.parametrize(
-    ("text", "warning"),
+    ("text", "words", "keys"),
     [
+        ("key;value;ttl\na;1;60\nb;2;360.000\n", "line 3: the 'ttl' would be 360 seconds", "ab"),
+        ('{"key": "a", "value": "", "ttl": 1900000000}', "if it is a Unix time", "a"),
         (
-            "key;value;ttl\na;1;60\nb;2;3.600\nc;3;86.400\n",
-            "line 3: the 'ttl' 3.600 is read as 3.6",
+            "key,value\nb ,2\n c,3\n",
+            "line 2: the key 'b ' begins or ends with a space (and",
+            ["b ", " c"],
         ),
-        ("key\tvalue\tTTL\na\t1\t 604.800\n", "line 2: the 'ttl' 604.800 is read as 604.8 s"),
-        ('{"key": "a", "value": "", "ttl": 1900000000}', "if it is a Unix time"),
-        ("key,value\na,1\nb ,2\n c,3\n", "line 3: the key 'b ' begins or ends with a space (and"),
-        ("key,value\na,1\nb,2\nTotal,3\n", "line 4: the last row is imported as the key Total"),
-        ("key,value\ntotal,1\nb c,2\n", None),
-        ("key,value,ttl\na,1,30.125\n", None),
-        ("key;value;ttl\na;3.600;3600\nb;;0.500\nc;;30.5\nd;;1234.567\n", None),
-        ('{"key": "a", "value": "", "ttl": 30.125}', None),
+        ("key, value\na, 1\n", "line 2: spaces surround a cell", "a"),
+        ("a,1\nkey,value\nz,2\n", "line 1: this line has as many cells as the header", "z"),
+        ('key\tvalue\na\t"1\nb\t2"\nc\t3\n', "line 2: a quoted cell spans lines", "ac"),
+        ('key|value\na|"1\nb|2"\n', "--no-quotes", "a"),
+        (",key,value\n7,a,1\n", "would be dropped: 'column 1'", "a"),
+        ("key,value,total,context\na,1,2,3\n", "would be dropped: 'total', 'context'", "a"),
+        ("key,value,Value\na,1,2\n", "would be dropped: 'Value'", "a"),
+        ("key,sort_key,value\na,1,2\n", "would be dropped: 'sort_key'", "a"),
+        ('{"key": "a", "value": {"rev": "1"}, "doc": {}}', "would be dropped: 'doc'", "a"),
     ],
 )
-def test_an_ambiguous_record_gets_one_warning(load, text, warning):
-    printed = load(text).stderr
-    assert printed.count("warning") == (warning is not None)
-    assert (warning or "") in printed
+def test_an_ambiguous_file_is_imported_only_as_written(load, stored, text, words, keys):
+    refusal = load(text, exits=2).stderr
+    assert words in refusal
+    assert "--as-written" in refusal
+    assert stored() == {}
+    assert "warning" not in load(text, "--as-written").stderr
+    assert set(stored()) == set(map(str.encode, keys))
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["key,value\na,1\nTotal,3\n", "key,value\n---,---\na,1\n", "key,value,ttl\na,1,30.125\nb,2,\n"],
+)
+def test_no_row_is_special(load, stored, text):
+    assert load(text).stderr == ""
+    assert len(stored()) == 2
+
+
+def test_one_refusal_names_every_kind_of_doubt(load):
+    refusal = load("key,value,note\na,1,x\n b,2,x\n", exits=2).stderr
+    assert (
+        "line 2: these fields would be dropped: 'note' (and likewise in 1 more record)" in refusal
+    )
+    assert "line 3: the key ' b'" in refusal

@@ -2,9 +2,6 @@
 
 import itertools
 import json
-import os
-import subprocess
-import sys
 
 import pytest
 from hypothesis import HealthCheck, given, seed, settings
@@ -40,9 +37,15 @@ def test_an_option_applies_or_is_reported(run_cli, kv, rows, has_ttl, is_foreign
         for at, (own, expires) in enumerate(rows)
     ]
     options = ["--ttl", 500] * has_ttl + ["--value-column", "value"] * is_foreign
-    done = run_cli("import", "--bucket", names["given"], "--json", *options, stdin=lines(records))
-
     named = {own for own, _ in rows}
+    is_unused = named == {"a", "b"} and not is_foreign
+    command = "import", "--bucket", names["given"], "--json", *options
+    done = run_cli(*command, stdin=lines(records), exits=2 if is_unused else 0)
+    if is_unused:
+        assert "--bucket applies to no record" in done.stdout
+        assert not any(list(kv.bucket(name).scan()) for name in names.values())
+        return
+
     expected = {}
     for at, (own, expires) in enumerate(rows):
         bucket = names["given" if is_foreign or len(named) == 1 else own or "given"]
@@ -51,7 +54,6 @@ def test_an_option_applies_or_is_reported(run_cli, kv, rows, has_ttl, is_foreign
     for name in names.values():
         assert {it.key: it.ttl for it in kv.bucket(name).scan()} == expected.get(name, {})
     assert json.loads(done.stdout)["buckets"] == {name: len(it) for name, it in expected.items()}
-    assert ("--bucket has no effect" in done.stderr) == (names["given"] not in expected)
     is_ttl_unused = has_ttl and not is_foreign and all(expires for _, expires in rows)
     assert ("--ttl has no effect" in done.stderr) == is_ttl_unused
 
@@ -59,36 +61,32 @@ def test_an_option_applies_or_is_reported(run_cli, kv, rows, has_ttl, is_foreign
 @seed(1)
 @PROPERTY
 @given(numbers=st.lists(st.decimals(0, 10**5, places=2), min_size=1, max_size=5, unique=True))
-def test_numeric_sort_keys_keep_their_order_or_warn(run_cli, kv, key, numbers):
+def test_numeric_sort_keys_keep_their_order_or_are_refused(run_cli, kv, key, numbers):
+    has_one_width = len({len(str(it)) for it in numbers}) == 1
     for options in [], ["--sort-key-width", 6]:
-        page = str(next(NUMBERS))
+        page, is_clear = str(next(NUMBERS)), bool(options) or has_one_width
         text = lines({"page": page, "key": str(it), "value": str(it)} for it in numbers)
-        done = run_cli(
-            "import", "--bucket", key, "--collection-column", "page", *options, stdin=text
-        )
+        command = "import", "--bucket", key, "--collection-column", "page", *options
+        done = run_cli(*command, stdin=text, exits=0 if is_clear else 2)
         order = [it.value.decode() for it in kv.bucket(key).collection(page).range()]
-        is_told = "--sort-key-width" in done.stderr
-        assert is_told or order == [str(it) for it in sorted(numbers)]
-        assert not (is_told and options)
+        assert order == [str(it) for it in sorted(numbers) if is_clear]
+        assert ("--sort-key-width" in done.stderr) != is_clear
 
 
-def test_the_default_columns_of_items_get_the_same_warning_and_options(run_cli, kv, key):
+def test_the_default_columns_of_items_get_the_same_checks_and_options(run_cli, kv, key):
     command = "import", "--bucket", key
-    for kind in int, str:  # an export has strings
+    for kind, exits in (int, 2), (str, 0):  # an export has strings
         items = lines({"partition_key": "p", "sort_key": kind(it), "value": ""} for it in (9, 10))
-        assert ("--sort-key-width" in run_cli(*command, stdin=items).stderr) == (kind is int)
+        run_cli(*command, stdin=items, exits=exits)
     run_cli(*command, "--hex-column=sort_key", stdin="partition_key,sort_key,value\nq,0x31,v\n")
     assert kv.bucket(key).collection("q")["1"] == b"v"
 
 
-def test_blobs_are_decoded_or_reported(run_cli, kv, key):
+def test_blobs_are_decoded_or_refused(run_cli, kv, key):
     command, table = ("import", "--bucket", key, "--format", "cqlsh"), "key,value\n0x61,0xff00\n"
-    assert "--hex-column value" in run_cli(*command, stdin=table).stderr
+    assert "--hex-column value" in run_cli(*command, stdin=table, exits=2).stderr
     assert run_cli(*command, "--hex-column=key", "--hex-column=value", stdin=table).stderr == ""
-    assert {it.key: it.value for it in kv.bucket(key).scan()} == {
-        b"0x61": b"0xff00",
-        b"a": b"\xff\0",
-    }
+    assert {it.key: it.value for it in kv.bucket(key).scan()} == {b"a": b"\xff\0"}
 
 
 @pytest.mark.parametrize(
@@ -111,25 +109,11 @@ def test_an_option_without_effect_is_reported(run_cli, key, options):
     assert f"1 key in bucket '{key}'" in done.stdout
 
 
-@pytest.mark.parametrize(("given", "is_ignored"), [("cp1252", True), ("UTF-16LE", False)])
-def test_an_encoding_that_the_file_contradicts_is_reported(run_cli, key, given, is_ignored):
+@pytest.mark.parametrize(("given", "exits"), [("cp1252", 2), ("klingon", 2), ("UTF-16LE", 0)])
+def test_an_encoding_that_the_file_contradicts_is_refused(run_cli, kv, key, given, exits):
     table = "key,value\nk,v\n".encode("utf-16")
-    done = run_cli("import", "--bucket", key, "--encoding", given, stdin=table)
-    assert ("--encoding has no effect; the file is utf-16" in done.stderr) == is_ignored
-
-
-@pytest.mark.parametrize("answer", ["y", "n"])
-@pytest.mark.posix
-def test_a_terminal_is_asked_before_a_bucket_is_ignored(cluster, kv, key, tmp_path, answer):
-    file = tmp_path / "two.jsonl"
-    file.write_text(lines({"bucket": key + it, "key": "k", "value": "v"} for it in "ab"))
-    command = [sys.executable, "-m", "dynakv", "import", file, "--at", cluster.addresses[0]]
-    ours, theirs = os.openpty()
-    with open(ours, "r+b", buffering=0) as terminal, open(theirs, "rb"):
-        terminal.write(f"{answer}\n".encode())
-        streams = {"stdin": theirs, "stderr": theirs, "stdout": subprocess.DEVNULL}
-        ended = subprocess.run([*command, "--bucket", key], **streams, check=False, timeout=60)
-    assert (ended.returncode == 0) == ("k" in kv.bucket(key + "a")) == (answer == "y")
+    run_cli("import", "--bucket", key, "--encoding", given, stdin=table, exits=exits)
+    assert ("k" in kv.bucket(key)) == (exits == 0)
 
 
 def test_the_ids_of_mongodb_are_unwrapped(run_cli, kv, key):

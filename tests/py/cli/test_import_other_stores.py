@@ -42,7 +42,11 @@ def stored(kv, key):
         (DYNAMODB, ["--key-column", "Item.id.S", "--value-column", "Item.x.y.S"], "Köln"),
         (DYNAMODB, ["--key-column", "item.ID.s", "--value-column", "Item.at"], '{"N":"7"}'),
         (MONGODB, ["--key-column", "_id.$oid", "--whole-record"], MONGODB.strip()),
-        ('{"a":{"b":"nested"},"a.b":"a1","value":"v"}', ["--key-column", "a.b"], "v"),
+        (
+            '{"a":{"b":"nested"},"a.b":"a1","value":"v"}',
+            ["--key-column", "a.b", "--as-written"],
+            "v",
+        ),
         (table(r'"say \"hi\""'), CQLSH, 'say "hi"'),
         (table(r"\"hi\" there"), CQLSH, '"hi" there'),
         (table(r'"a,\\nC:\\\\new\\xa0\\\\"'), CQLSH, "a,\nC:\\new\xa0\\"),
@@ -78,25 +82,24 @@ def test_etcd_keys_and_values_are_decoded(load, stored, text):
         (response([ENTRIES[1] | {"lease": 7}]), ETCD, "lease", {b"\xff": b"\xff\0"}),
         (response(ENTRIES[1:2], more=True), ETCD, "--limit", {b"\xff": b"\xff\0"}),
         (response(ENTRIES[2:]), ETCD, "--keys-only", {b"/empty": b""}),
-        ('{"header":{"revision":5}}', ETCD, "no records", {}),
     ],
 )
-def test_a_doubtful_export_is_imported_with_a_warning(load, stored, text, options, words, content):
-    warned = load(text, *options)
-    assert warned.count("warning") == 1
-    assert words in warned
+def test_a_doubtful_export_is_imported_only_as_written(load, stored, text, options, words, content):
+    assert words in load(text, *options, exits=2)
+    assert stored() == {}
+    assert load(text, *options, "--as-written") == ""
     assert stored() == content
 
 
 @pytest.mark.parametrize(
     ("text", "options", "words"),
     [
-        (DYNAMODB, [], "--key-column Item.id.S"),
-        (DYNAMODB, ["--key-column", "at"], "--key-column Item.at.N"),
-        (DYNAMODB, ["--key-column", "Item.at"], "--key-column Item.at.N"),
+        (DYNAMODB, [], "the fields are: 'Item' (an object)"),
+        (DYNAMODB, ["--key-column", "Item.at"], "its fields are: 'Item.at.N'"),
+        ('{"a":{"id":"k","b":1},"value":1}', ["--key-column", "a.id"], "dropped: 'a'"),
         (DYNAMODB, ["--key-column", "Item.id.S.x"], "no field 'Item.id.S.x'"),
-        (MONGODB.replace("oid", "uuid"), ["--key-column", "_id"], "--key-column '_id.$uuid'"),
-        ('{"Items":[{"id":{"S":"a1"}}],"Count":1}', [], "jq -c '.Items[]'"),
+        (MONGODB.replace("oid", "uuid"), ["--key-column", "_id"], "its fields are: '_id.$uuid'"),
+        ('{"Items":[{"id":{"S":"a1"}}],"Count":1}', [], "'Items' (an array), 'Count'"),
         (table(r'"say \"hi\""'), [], "--format cqlsh"),
         (table(r'"say, \"hi\""'), ["--no-quotes"], "--format cqlsh"),
         (table(r'"a\nb"'), CQLSH, "--backslash-escapes"),

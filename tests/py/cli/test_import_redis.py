@@ -199,10 +199,10 @@ def test_tls(load, copy, tmp_path):
     assert copy.value("GET", "k") == b"1"
 
 
-def test_an_rdb_file_gets_advice(source, load):
+def test_an_rdb_file_is_refused(source, load):
     source.value("SAVE")
     file = Path(source.value("CONFIG", "GET", "dir")[1].decode(), "dump.rdb")
-    assert "dynakv import redis://HOST:PORT/DB" in load(url=file, exits=2)
+    assert "if the file is text" in load(url=file, exits=2)
 
 
 @pytest.mark.parametrize("denied", [(), ("--rename-command", "HELLO", "")])
@@ -217,12 +217,14 @@ def test_a_node_of_a_redis_cluster_is_refused_with_any_rights(load, tmp_path, fr
                 assert "a Redis Cluster" in load(url=f"redis://{user}{address}", exits=2)
 
 
-def test_a_replica_whose_link_cannot_be_checked_gets_a_warning(load, tmp_path, free_ports):
+def test_a_replica_whose_link_cannot_be_checked_is_refused(load, tmp_path, free_ports):
     options = "--replicaof", "127.0.0.1", str(*free_ports(1))
     with redis_server(tmp_path, *options) as address, RespClient(address) as node:
         node.value("ACL", "SETUSER", "reader", "on", f">{PASSWORD}", "~*", "+@read", "+select")
         assert "lost its primary" in load(url=f"redis://{address}", exits=2)
-        assert "is a replica" in load(url=f"redis://reader:{PASSWORD}@{address}")
+        url = f"redis://reader:{PASSWORD}@{address}"
+        assert "is a replica" in load(url=url, exits=2)
+        assert "copied and verified" in load("--as-written", url=url)
 
 
 def test_keys_that_need_missing_commands_are_copied_with_a_warning(source, copy, load):
@@ -239,13 +241,17 @@ def test_keys_that_need_missing_commands_are_copied_with_a_warning(source, copy,
     assert dump(copy) == dump(source)
 
 
-def test_fields_that_lose_their_expiry_get_a_warning(source, load):
+def test_fields_lose_their_expiry_only_if_that_is_accepted(source, copy, load, address):
     for key, count in (("small", 2), ("large", 1500), ("permanent", 2)):
         add_elements(source, key, "HSET", count)
     if source("HEXPIRE", "small", 3600, "FIELDS", 1, 1)[0] == "-":
         pytest.skip("needs Redis 7.4")
     source.value("HEXPIRE", "large", 3600, "FIELDS", 1, 1400)
-    assert "warning: 2 keys (large, small): fields with their own expiry" in load()
+    assert "--as-written" in load(url=f"redis://:{PASSWORD}@{address}", exits=2)
+    assert copy.value("EXISTS", "small", "permanent") == 0
+    # Without the right to INFO, the import finds them only while it copies.
+    assert "warning: 2 keys (large, small): fields with their own expiry" in load(exits=1)
+    load("--as-written")
 
 
 def test_a_database_that_redis_clients_cannot_use_gets_a_warning(source, copy, load, target):

@@ -243,7 +243,7 @@ def test_watches_follow_their_keys_to_a_joined_node(follow, own_cluster, wait_un
     wait_until(lambda: total(cluster, "watches") == 24)
     cluster.add_node()
     joined = cluster.nodes[1]
-    writer.admin.commit(writer.admin.plan(join=[joined.name]))
+    writer.admin.commit(writer.admin.plan(join=[joined.name], n=1))
     cluster.wait_until("rebalanced")
     wait_until(lambda: joined.metrics()["watches"] > 0 and total(cluster, "watches") == 24)
     writer.put_many(dict.fromkeys(followers, b"moved"))

@@ -13,7 +13,11 @@ from tests.releases import FOLDER, INTERFACE_FILE, interface, python_interface
 # The differences from the snapshot. The changelog has the upgrade step of each that can break a
 # program.
 CHANGED = {
+    "command dynakv range: lost --limit=1000",
+    "command dynakv scan: lost --limit=1000",
     "command dynakv up: lost --resp-consistency='eventual'",
+    "dynakv.DataLossWarning: removed",
+    "dynakv.DiskSpaceWarning: removed",
     "dynakv.NodeConfig: lost r=2",
     "dynakv.NodeConfig: lost resp_consistency='eventual'",
     "dynakv.NodeConfig: lost w=2",

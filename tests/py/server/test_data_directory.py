@@ -82,3 +82,22 @@ def test_each_new_directory_is_synced_into_its_parent(tmp_path):
             unsynced.discard(match[1])
     assert made == [str(each) for each in (data.parents[1], data.parent, data, data / "db")]
     assert not unsynced
+
+
+@pytest.mark.posix
+@pytest.mark.parametrize("foreign", ["", "db"])
+def test_root_does_not_start_on_the_data_of_another_user(tmp_path, foreign):
+    if os.geteuid() != 0:
+        pytest.skip("needs root")
+    (tmp_path / foreign).mkdir(exist_ok=True)
+    os.chown(tmp_path / foreign, 61234, 61234)
+    config = dynakv.NodeConfig(name="n1", data_dir=tmp_path, n=1)
+    starts = [
+        dynakv.Node(config).start,
+        dynakv.Node(config.changed(name="n1/0", data_dir=tmp_path / "0")).start,
+        lambda: dynakv.LocalCluster(1, data_dir=tmp_path),
+    ]
+    for start in starts:
+        with pytest.raises(dynakv.ConfigError, match="belongs to the user with ID 61234"):
+            start()
+    assert [each.name for each in tmp_path.rglob("*")] == [foreign] * bool(foreign)

@@ -112,7 +112,7 @@ def test_corruption_in_unread_data_is_reported_and_the_remedy_works(machines):
             more = values(10, f"more{part}:")
             kv.put_many(more, w="all")
             data |= more
-            assert isinstance(kv.admin.backup(f"flush{part}")["n3"], str)
+            assert isinstance(outcomes_of(kv.admin.backup, f"flush{part}")["n3"], str)
 
         machines.lose_disk("n3")
         machines.start("n3")
@@ -158,7 +158,7 @@ def test_a_node_that_cannot_compact_any_more_says_why_it_stops(machines):
         for part in range(1000):
             if machines.processes["n1"].poll() is None:
                 outcomes_of(kv.put_many, values(10, f"more{part}:"), timeout=2)
-                kv.admin.backup(f"flush{part}")
+                outcomes_of(kv.admin.backup, f"flush{part}")
     assert machines.exit_code("n1") != 0
     assert re.search(rf"{table} prevents compactions.*move the directory away", machines.log("n1"))
 

@@ -479,7 +479,7 @@ def test_a_reclaim_does_not_copy_a_snapshot_until_the_disk_is_full(machines, sma
         machines.wait(lambda: machines.store_bytes("n1") < 0.9 * len(keys) * VALUE_BYTES)
 
 
-def test_a_change_that_does_not_fit_is_announced_waits_and_can_be_given_up(machines, small_disks):
+def test_a_change_that_does_not_fit_is_refused_or_waits_and_can_be_given_up(machines, small_disks):
     names = (*FIRST, "n4")
     small_disks(164, *names)
     machines.form(*names)
@@ -490,8 +490,9 @@ def test_a_change_that_does_not_fit_is_announced_waits_and_can_be_given_up(machi
         planned = kv.admin.plan(leave=["n4"])
         assert too_small(planned) == list(FIRST)
         assert "does not fit" in machines.run("n1", "cluster", "plan", "--leave", "n4")
-        with pytest.warns(dynakv.DiskSpaceWarning):
-            kv.admin.commit(planned)
+        assert "--force" in machines.run("n1", "cluster", "change", "--leave", "n4", exit_code=2)
+        assert "--force" in machines.run("n1", "bucket", "defaults", "--n", "4", exit_code=2)
+        kv.admin.commit(planned, force=True)
         with reads_and_deletes(machines, keys):
             text = machines.run("n1", "cluster", "wait", "--stall-timeout", "3", exit_code=1)
             assert re.search(r"the disk of n\d is full", text)

@@ -18,6 +18,8 @@ from urllib.parse import quote
 import dynakv
 import pytest
 
+from tests.batches import outcomes_of
+
 SAMPLE = re.compile(r'^([a-z_]+)(\{[a-z]+="[^"]*"(?:,[a-z]+="[^"]*")*\})? ([0-9.e+-]+|\+Inf)$')
 
 
@@ -237,6 +239,29 @@ def test_the_status_lists_a_bounded_number_of_buckets() -> None:
         status = json.loads(ask(address, "/status")[1])
         sizes = {each["name"]: each["keys"] for each in status["buckets"]}
         assert (len(sizes), sizes["locks"], status["more_buckets"]) == (26, None, True)
+
+
+@pytest.mark.slow
+def test_the_page_and_the_status_command_share_their_verdict(wait_until):
+    with dynakv.LocalCluster(3, storage="memory", http="127.0.0.1:0") as running:
+        kv = running.client(via=0)
+
+        def both_say(verdict, finding=""):
+            outcomes_of(kv.put_many, {f"k{it}": b"v" for it in range(20)}, w="all", timeout=2)
+            health = json.loads(ask(running.http_addresses[0], "/status")[1])["health"]
+            is_named = finding in " ".join(health["findings"])
+            return (
+                is_named
+                and health["verdict"] == verdict
+                and verdict in kv.admin.status()._repr_html_()
+            )
+
+        wait_until(lambda: both_say("The cluster is healthy"))
+        for other in (0, 1):
+            running.delay(2, other, 0.3)
+        wait_until(lambda: both_say("The cluster needs attention", "avoid n2 (slow)"), timeout_s=60)
+        running.kill(2)
+        wait_until(lambda: both_say("The cluster is degraded", "Unreachable: n2"))
 
 
 @pytest.mark.slow

@@ -10,6 +10,8 @@ import pytest
 from dynakv._server import removed_store
 from dynakv.scaling import Controller
 
+from tests.batches import outcomes_of
+
 pytestmark = pytest.mark.thorough
 
 DATA = {b"k%d" % number: b"value %d" % number for number in range(300)}
@@ -89,7 +91,7 @@ def test_snapshots_survive_shrinking_and_growing(scaled):
         bucket.put_many(DATA)
     admin.backup("before")
     scaled.reach(3, "moving")
-    made = [it for it in admin.backup("during").values() if isinstance(it, str)]
+    made = [it for it in outcomes_of(admin.backup, "during").values() if isinstance(it, str)]
     for count in (3, 6, 4, 6):
         scaled.reach(count)
         assert len(kv.layout.members) == count
@@ -114,8 +116,7 @@ def test_a_member_that_is_declared_dead_while_leaving_keeps_its_data(scaled):
     scaled.platform.marked.add(3)
     admin.commit(leave)
     machines.wait(lambda: "n3" not in admin.status()[0].connected)
-    with pytest.warns(dynakv.DataLossWarning):
-        admin.commit(admin.plan(dead=["n3"]))
+    admin.commit(admin.plan(dead=["n3"]), force=True)
     scaled.reach(3)
     scaled.reach(4)
     (kept,) = kept_stores(machines.directory / "n3")
@@ -248,8 +249,7 @@ def test_a_dead_member_that_exits_does_not_claim_a_handover(machines):
         kv.put_many(DATA)
         machines.kill("c")
         machines.wait(lambda: all("c" not in it.connected for it in kv.admin.status()))
-        with pytest.warns(dynakv.DataLossWarning):
-            kv.admin.commit(kv.admin.plan(dead=["c"]))
+        kv.admin.commit(kv.admin.plan(dead=["c"]), force=True)
     machines.launch("c")
     assert machines.exit_code("c") == 0
     assert "may hold data that it has not handed over" in machines.log("c")

@@ -14,6 +14,8 @@ import dynakv
 import pytest
 from dynakv._server.certificates import certify, make_authority
 
+from tests.batches import outcomes_of
+
 
 @pytest.fixture(scope="module")
 def guarded() -> Iterator[dynakv.LocalCluster]:
@@ -163,7 +165,9 @@ def test_users_do_what_was_granted_and_nothing_else(
     for ask in denied:
         with pytest.raises(dynakv.AuthError, match="an admin can allow it"):
             ask()
-    assert all(isinstance(each, dynakv.AuthError) for each in client.admin.backup().values())
+    assert all(
+        isinstance(each, dynakv.AuthError) for each in outcomes_of(client.admin.backup).values()
+    )
 
 
 def test_rights_outlive_a_restart_and_end_when_they_are_taken_away(

@@ -86,11 +86,14 @@ py::object join_stored(const std::string& conflict, const py::list& replicas,
   return py::bytes(*joined);
 }
 
-py::object convert_stored(const std::string& conflict, BytesView encoded, std::int64_t wall_ms) {
-  const auto object =
-      converted(kind_of_conflict(conflict), unwrap(decode_object(encoded)), WallTime{wall_ms});
-  if (!object) return py::none();
-  return py::bytes(encode_object(*object));
+/// The converted object or None, and whether it lacks some siblings.
+py::tuple convert_stored(const std::string& conflict, BytesView encoded, std::int64_t wall_ms) {
+  const ObjectKind kind = kind_of_conflict(conflict);
+  const Object saved = unwrap(decode_object(encoded));
+  const auto object = converted(kind, saved, WallTime{wall_ms});
+  if (!object) return py::make_tuple(py::none(), false);
+  return py::make_tuple(py::bytes(encode_object(*object)),
+                        loses_siblings(kind, saved, WallTime{wall_ms}));
 }
 
 /// The bytes of the values, members and field names that a reader sees.

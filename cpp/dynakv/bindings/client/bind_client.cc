@@ -14,6 +14,7 @@
 #include "dynakv/bindings/common/results.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_operation.h"
+#include "dynakv/node/observe/health_findings.h"
 #include "dynakv/node/resp/execution/interpreter.h"
 #include "dynakv/node/support/resources.h"
 #include "dynakv/protocol/config/options.h"
@@ -409,6 +410,7 @@ void bind_client(py::module_& module) {
         return py::bytes(place_behind({view_of(bucket), view_of(key)}));
       },
       py::arg("bucket"), py::arg("key"));
+  module.attr("verdicts") = kVerdicts;
   bind_batch(module);
   py::class_<ClientHandle, SharedClient>(module, "Client", py::is_final())
       .def_static("connect", &connect, py::arg("contact_points"), py::arg("timeout"),

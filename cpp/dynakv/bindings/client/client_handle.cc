@@ -9,6 +9,7 @@
 #include "dynakv/bindings/client/bind_client.h"
 #include "dynakv/bindings/common/bind_errors.h"
 #include "dynakv/bindings/common/results.h"
+#include "dynakv/node/observe/health_findings.h"
 #include "dynakv/protocol/messages/admin/peer_state.h"
 #include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/client/item_range_messages.h"
@@ -154,12 +155,27 @@ py::tuple to_object(const NodeActivity& activity) {
                         to_list(activity.users), to_list(activity.buckets));
 }
 
+py::list findings_in(const StatusReply& reply) {
+  const NodeStatus status{.name = reply.name,
+                          .ready = reply.ready,
+                          .recovering = !reply.incomplete_slots.empty(),
+                          .symptom = reply.symptom,
+                          .peers = reply.peers,
+                          .counters = {reply.counters.begin(), reply.counters.end()}};
+  py::list findings;
+  for (const auto& [level, subject, text] : health_findings(status)) {
+    findings.append(py::make_tuple(static_cast<int>(level), subject, py::bytes(text)));
+  }
+  return findings;
+}
+
 py::object to_object(StatusReply& reply, const Layout* layout) {
   py::dict fields =
       status_fields(reply.ready, reply.layout, reply.incarnation, reply.peers, layout);
   py::dict counters;
   for (const auto& [name, value] : reply.counters) counters[py::str(name)] = value;
   fields["counters"] = counters;
+  fields["findings"] = findings_in(reply);
   fields["symptom"] = name_of(reply.symptom);
   py::dict settings;
   for (const auto& [name, value] : reply.settings) settings[py::bytes(name)] = py::bytes(value);

@@ -69,6 +69,7 @@ void bind_node_settings(OptionsClass& add) {
   add.field("tls", &NodeOptions::tls);
   add.field("insecure", &NodeOptions::insecure);
   add.field("zone", &NodeOptions::zone);
+  add.field("n", &NodeOptions::configured_n);
   add.field("r", &NodeOptions::configured_r);
   add.field("w", &NodeOptions::configured_w);
   add.field("rejoin", &NodeOptions::rejoin);

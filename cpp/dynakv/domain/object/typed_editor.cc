@@ -23,8 +23,7 @@ BytesView name_of(const TypedStep& step) {
 }
 
 std::size_t size_of(const Cell& cell) {
-  if (cell.value) return cell.value->size();
-  return cell.increments ? kCounterBytes : 0;
+  return cell.is_counter() ? kCounterBytes : cell.value.value_or(BytesView()).size();
 }
 
 bool is_present(const Cell& cell) { return cell.row != SIZE_MAX; }

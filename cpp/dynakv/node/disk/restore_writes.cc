@@ -1,6 +1,7 @@
 #include "dynakv/node/disk/restore_writes.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "dynakv/base/check.h"
@@ -42,16 +43,14 @@ bool shows_same_data(const TypedValue& a, const TypedValue& b) {
          a.content_type == b.content_type && std::ranges::equal(a.cells, b.cells, is_same);
 }
 
-/// One entry with the cell's merged content; `dot` names the run of a counter.
-Entry entry_for_cell(DataType type, BytesView name, const Cell& cell, const Dot& dot) {
-  Entry entry{.type = type, .name = name, .value = cell.value.value_or(BytesView())};
-  if (type == DataType::set) entry.kind = EntryKind::member;
-  if (cell.is_counter()) {
-    entry.kind = EntryKind::subtotal;
-    entry.run = dot;
-    entry.total = cell.number().value_or(0);
+/// The timestamp of each member's or field's last change.
+std::map<BytesView, HybridTime> last_changes(const Object& object) {
+  std::map<BytesView, HybridTime> times;
+  for (const EntryRow& row : EntryTable(object).rows) {
+    if (!row.is_live() || row.entry.type == DataType::none) continue;
+    times[row.entry.name] = std::max(times[row.entry.name], row.written_at);
   }
-  return entry;
+  return times;
 }
 
 Bytes encode_parts(ObjectKind kind, Context context, std::vector<Sibling> siblings) {
@@ -95,6 +94,11 @@ std::optional<Object> converted(ObjectKind kind, const Object& saved, WallTime w
   return as_kind(kind, std::move(latest));
 }
 
+bool loses_siblings(ObjectKind kind, const Object& saved, WallTime wall) {
+  return saved.kind() == ObjectKind::siblings && kind != ObjectKind::siblings &&
+         shown_siblings(saved, wall).size() > 1;
+}
+
 ActorId RestoreWrites::actor_of(Slot slot) const {
   return static_cast<ActorId>(std::max<std::uint64_t>(hash64_of_pair(seed_, to_number(slot)), 1));
 }
@@ -134,11 +138,23 @@ RestorePlan RestoreWrites::plan_typed(Slot slot, const Object& saved, Object cur
   const auto cleared = apply_operation({.steps = {{.kind = StepKind::clear}}}, writer, current);
   DYNAKV_CHECK(cleared.has_value());
   std::vector<Sibling> entries;
+  const std::map<BytesView, HybridTime> changed_at = last_changes(saved);
   for (const auto& [name, cell] : wanted.cells) {
-    const Payload& original = saved.siblings()[cell.row].payload;
-    Sibling& event = entries.emplace_back(next_event(
-        slot, {.content_type = original.content_type, .written_at = original.written_at}));
-    event.payload.value = encode_entry(entry_for_cell(wanted.type, name, cell, event.dot));
+    const Payload payload{.content_type = saved.siblings()[cell.row].payload.content_type,
+                          .written_at = changed_at.at(name)};
+    const Bytes text = cell.text();
+    Entry entry{.type = wanted.type, .name = name, .value = text};
+    if (wanted.type == DataType::set) entry.kind = EntryKind::member;
+    entries.push_back(next_event(slot, payload));
+    entries.back().payload.value = encode_entry(entry);
+    if (!cell.is_counter()) continue;
+    // Readers add concurrent subtotals, but choose among concurrent values. A counter's number is
+    // therefore a value, so that two restores do not double it; the subtotal keeps it a counter.
+    entries.push_back(next_event(slot, payload));
+    entry.kind = EntryKind::subtotal;
+    entry.run = entries.back().dot;
+    entry.total = cell.number().value_or(0) - saturated(cell.number().value_or(0));
+    entries.back().payload.value = encode_entry(entry);
   }
   if (wanted.expires_at_ms != 0) {
     const Entry deadline{.kind = EntryKind::deadline, .deadline_ms = wanted.expires_at_ms};

@@ -38,6 +38,8 @@ struct RestorePlan {
 /// `siblings` bucket keeps more than the latest; without data types, a counter becomes its digits.
 /// Nothing if the kind cannot hold the key: it is a set or a map.
 std::optional<Object> converted(ObjectKind kind, const Object& saved, WallTime wall);
+/// Whether converted() drops a value.
+bool loses_siblings(ObjectKind kind, const Object& saved, WallTime wall);
 
 class RestoreWrites {
  public:

@@ -10,6 +10,7 @@
 #include "dynakv/domain/strong/partition_name.h"
 #include "dynakv/node/http/json_page.h"
 #include "dynakv/node/http/live_page.h"
+#include "dynakv/node/observe/health_findings.h"
 #include "dynakv/node/observe/metrics.h"
 #include "dynakv/node/support/json_text.h"
 #include "dynakv/node/support/percent_encoding.h"
@@ -65,11 +66,21 @@ void add_buckets(const NodeStatus& status, const Layout& layout, PageJson& page)
   }
 }
 
+PageJson health_json(const NodeStatus& status) {
+  const std::vector<HealthFinding> findings = health_findings(status);
+  const auto level = findings.empty() ? 0U : static_cast<std::size_t>(findings.front().level);
+  PageJson health{
+      {"level", level}, {"verdict", kVerdicts.at(level)}, {"findings", PageJson::array()}};
+  for (const HealthFinding& each : findings) health["findings"].push_back(as_ascii(each.text));
+  return health;
+}
+
 PageJson status_json(const NodeStatus& status, const Layout* layout) {
   PageJson page{{"name", as_ascii(status.name)},
                 {"id", to_string(status.id)},
                 {"address", as_ascii(status.address)},
                 {"ready", accepts_writes(status)},
+                {"health", health_json(status)},
                 {"disk_full", is_disk_full(status)},
                 {"symptom", name_of(status.symptom)},
                 {"recovering", status.recovering},

@@ -6,13 +6,8 @@ namespace dynakv {
 std::string_view live_page_health() {
   return R"page(
 const WORDS = { alive: 'up', suspect: 'suspect', dead: 'down', left: 'left' };
-const VERDICTS = {
-  bad: 'The cluster is degraded',
-  warn: 'The cluster needs attention',
-  good: 'The cluster is healthy',
-};
-const SKEW_MS_MAX = 400;
-const CERTIFICATE_DAYS_MIN = 14;
+/// The class of each level of the node's verdict.
+const LEVELS = ['good', 'warn', 'bad'];
 /// The text and the class of each member's state, by its name.
 let states = new Map();
 
@@ -25,34 +20,18 @@ function membersOf(status) {
 function stateOf(member) {
   if (member.is_self) return ['this node', 'alive'];
   if (member.state === 'alive' && !member.connected) return ['not connected', 'suspect'];
+  if (member.state === 'alive' && member.symptom) return [`up, ${member.symptom}`, 'alive'];
   return [WORDS[member.state], member.state];
 }
 
-/// Pairs of a level and a sentence, the most serious first.
-function findingsOf(status, members, failures) {
-  const counter = (name) => status.counters[name] ?? 0;
-  const missing = members.filter((each) => stateOf(each)[1] !== 'alive');
-  const named = missing.slice(0, 8).map((each) => `${each.name} (${stateOf(each)[0]})`).join(', ');
-  const expiry = counter('node.certificate_expiry');
+/// Facts that do not affect the verdict.
+function notesOf(status, failures) {
+  const hints = status.counters.hints_pending ?? 0;
   return [
-    [missing.length, 'bad', `Unreachable: ${named}${missing.length > 8 ? ' and others' : ''}.`],
-    [counter('node.corrupt_files'), 'bad',
-     `${status.name} has a corrupt file; dynakv status names the remedy.`],
-    [status.disk_full, 'bad', `The disk of ${status.name} is full, so it refuses puts.`],
-    [!status.ready && !status.disk_full, 'bad', `${status.name} is not ready for writes.`],
-    [counter('node.store_background_errors'), 'bad', 'The storage engine reports errors.'],
-    [failures, 'warn', `${counted(failures, 'request')} failed in the last 10 seconds.`],
-    [counter('node.disk_low') && !status.disk_full, 'warn',
-      `Less than 10 % of the disk of ${status.name} is free.`],
-    [status.recovering, 'warn', `${status.name} is copying data from other owners.`],
-    [counter('clock_skew_ms') > SKEW_MS_MAX, 'warn',
-      `Clocks differ by ${number(counter('clock_skew_ms'))} ms.`],
-    [expiry && expiry - Date.now() / 1000 < CERTIFICATE_DAYS_MIN * 86400, 'warn',
-      `A certificate expires on ${new Date(expiry * 1000).toISOString().slice(0, 10)}.`],
-    [status.moving, 'good', 'Slots are moving to new owners.'],
-    [counter('hints_pending'), 'good',
-      `${counted(counter('hints_pending'), 'write')} for other nodes awaiting delivery.`],
-  ].filter(([applies]) => applies).map(([, ...finding]) => finding);
+    failures && `${counted(failures, 'request')} failed in the last 10 seconds`,
+    status.moving && 'Slots are moving to new owners',
+    hints && `${counted(hints, 'write')} for other nodes awaiting delivery`,
+  ].filter(Boolean);
 }
 
 function showVerdict(level, verdict, sentences) {
@@ -64,14 +43,14 @@ function showVerdict(level, verdict, sentences) {
 function showHealth(status, failures) {
   const members = membersOf(status);
   states = new Map(members.map((each) => [each.name, stateOf(each)]));
-  const findings = findingsOf(status, members, failures);
-  const level = findings[0]?.[0] ?? 'good';
+  const { level, verdict, findings } = status.health;
   const up = members.filter((each) => stateOf(each)[1] === 'alive').length;
   if (status.layout_version === 0) {
     showVerdict('warn', 'This node has not joined a cluster', []);
   } else {
-    showVerdict(level, VERDICTS[level],
-      [`${up} of ${counted(members.length, 'member')} up.`, ...findings.map(([, text]) => text)]);
+    const count = `${up} of ${counted(members.length, 'member')} up`;
+    showVerdict(LEVELS[level], verdict,
+      [count, ...findings, ...notesOf(status, failures)].map((each) => `${each}.`));
   }
   document.title = `${status.name} – DynaKV`;
   $('state').textContent =

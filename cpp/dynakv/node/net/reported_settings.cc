@@ -48,6 +48,7 @@ NodeSettings shared_settings(const NodeOptions& options) {
 
 NodeSettings settings_for_clients(const NodeOptions& options) {
   NodeSettings settings = shared_settings(options);
+  settings.emplace_back("n", options.configured_n);
   settings.emplace_back("r", options.configured_r);
   settings.emplace_back("w", options.configured_w);
   return settings;

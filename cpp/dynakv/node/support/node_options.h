@@ -112,7 +112,8 @@ struct NodeOptions {
   std::string zone = "dc1/r1";
   /// Share of the data relative to others, for the layout that names this node; percent.
   std::uint32_t capacity_percent = 100;
-  /// The default R and W in the node's configuration, which it only reports to clients.
+  /// The default N, R and W in the node's configuration, which it only reports to clients.
+  std::string configured_n = "3";
   std::string configured_r = "quorum";
   std::string configured_w = "quorum";
 
