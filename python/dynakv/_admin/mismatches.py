@@ -83,11 +83,14 @@ def _single_replica(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mism
     is_stated = all((status.settings or {}).get("n", "1") == "1" for status in statuses)
     if layout.coming_properties(b"")["n"] > 1 or machines == 1 or is_stated:
         return []
+    n = min(USUAL_N, machines)
+    names = [name for name in layout.buckets if layout.properties(name.encode())["n"] == 1]
+    others = f", and dynakv bucket set NAME --n {n} for {listed(names)}" if names else ""
     return [
         Mismatch(
             f"the cluster has {machines} machines, but n=1, so the loss of any disk loses keys",
-            f"run dynakv bucket defaults --n {min(USUAL_N, machines)}, or state n = 1 in all "
-            "nodes' configuration files to keep it",
+            f"run dynakv bucket defaults --n {n}{others}; to keep it, state n = 1 in all nodes' "
+            "configuration files",
         )
     ]
 

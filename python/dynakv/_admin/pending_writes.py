@@ -15,33 +15,33 @@ from dynakv._server.status import node_statuses
 _POLL_S = 0.2
 
 
-def await_pending_writes(
-    connection: Connection, buckets: Iterable[Properties], timeout: float, *, partial: bool
-) -> list[str]:
-    """Wait for the writes that are acknowledged by now; with `partial`, return what is missing.
+def pending_writes(connection: Connection, buckets: Iterable[Properties], timeout: float) -> str:
+    """Wait until every read quorum of these buckets sees the writes that are acknowledged by now.
 
-    Raises
-    ------
-    RequestTimeout
-        After the timeout, enough owners still lack writes to form a read quorum of these buckets.
+    After the timeout, return a description of those that it may miss; otherwise "".
     """
     quorums = [raised_r(it) or replicas_of(it, "r") for it in buckets if it["conflict"] != "strong"]
     begun = connection.now()
     while quorums:
         waited = connection.now() - begun
-        behind = _members_behind(connection, waited)
-        if not behind or (waited >= timeout and len(behind) < min(quorums)):
+        if len(behind := _members_behind(connection, waited)) < min(quorums):
             break
         if waited >= timeout:
-            missing = f"acknowledged writes are still waiting in hints for {listed([*behind])}"
-            if partial:
-                return [missing]
-            raise RequestTimeout(
-                f"{missing}, and would be omitted. Nothing was written; try again when dynakv "
-                "status shows no hints, or accept that with --partial (partial=True)"
-            )
+            return f"acknowledged writes are still waiting in hints for {listed([*behind])}"
         connection.pause(_POLL_S)
-    return []
+    return ""
+
+
+def await_pending_writes(
+    connection: Connection, buckets: Iterable[Properties], timeout: float, *, partial: bool
+) -> list[str]:
+    """Raise `RequestTimeout` if there are `pending_writes`; with `partial`, return them instead."""
+    if (missing := pending_writes(connection, buckets, timeout)) and not partial:
+        raise RequestTimeout(
+            f"{missing}, and would be omitted. Nothing was written; try again when dynakv status "
+            "shows no hints, or accept that with --partial (partial=True)"
+        )
+    return [missing] if missing else []
 
 
 def _members_behind(connection: Connection, age: float) -> set[str]:

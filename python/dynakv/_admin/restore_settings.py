@@ -78,13 +78,13 @@ class SettingsRestore:
                 self._apply(DEFAULTS, self._usable_defaults())
             self._note_differences(DEFAULTS)
         for name in names:
-            wanted = saved.properties(name)
+            wanted = self._within_members(saved.properties(name))
             if name not in saved.buckets and not self._has_other_conflict(name):
                 continue
             # Another n for a bucket with keys is a move of data, which is the operator's decision.
             is_free = wanted["n"] == present.defaults["n"] or name not in self._occupied
             if name not in present.buckets and is_free:
-                self._apply(name, self._within_members(wanted))
+                self._apply(name, wanted)
             self._note_differences(name)
 
     def check_users(self) -> None:
@@ -140,19 +140,21 @@ class SettingsRestore:
             )
 
     def _within_members(self, wanted: Properties) -> Properties:
-        members = self._present.member_count
+        members, usual = self._present.member_count, self._present.defaults["n"]
+        # An n that only the size of a small cluster had limited must not take replicas away.
+        if wanted["n"] == self._saved.member_count < min(USUAL_N, usual):
+            return wanted | {"n": usual, "r": "quorum", "w": "quorum"}
         if wanted["n"] <= members:
             return wanted
         return wanted | {"n": members, "r": "quorum", "w": "quorum"}
 
     def _usable_defaults(self) -> Properties:
-        wanted, present = self._saved.defaults, self._present.defaults
-        # The default conflict is fixed when a cluster is formed. An n that only the size of a small
-        # cluster had limited must not take replicas away from a larger one.
+        wanted, present = self._within_members(self._saved.defaults), self._present.defaults
+        # The default conflict is fixed when a cluster is formed.
         kept = ["conflict"]
-        if wanted["n"] == self._saved.member_count < min(USUAL_N, present["n"]):
-            kept += ["n", "r", "w"]
-        return self._within_members(wanted | {name: present[name] for name in kept})
+        if wanted["n"] > self._saved.defaults["n"]:
+            kept += ["r", "w"]
+        return wanted | {name: present[name] for name in kept}
 
     def _apply(self, bucket: bytes, wanted: Properties) -> None:
         if self._dry_run:

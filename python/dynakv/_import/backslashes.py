@@ -20,6 +20,7 @@ ESCAPES_ADVICE = (
 _ESCAPE = re.compile(r"\\(x[0-9a-fA-F]{2}|.?)")
 _CHARACTERS = {"\\": "\\", "n": "\n", "r": "\r", "t": "\t"}
 _TYPICAL_ESCAPE = re.compile(r'\\"|\\\\(?:[nrt]|\\\\)')
+_TSV_ESCAPE = re.compile(r"\\[\\nrt]|^\\N$")  # as MySQL and PostgreSQL write them
 _BARE_QUOTE = re.compile(r'(?<!\\)"')
 
 
@@ -55,7 +56,9 @@ def for_csv_reader(line: int, text: str, delimiter: str, escapes: Escapes) -> st
 
 
 def unescaped(line: int, cell: str, escapes: Escapes) -> str:
-    """Remove the inner level of escapes."""
+    """Remove the inner level of escapes. A null becomes empty, as in a CSV file."""
+    if cell == "\\N" and escapes is Escapes.ONCE:
+        return ""
 
     def convert(found: re.Match[str]) -> str:
         if len(found[1]) > 1:
@@ -67,6 +70,8 @@ def unescaped(line: int, cell: str, escapes: Escapes) -> str:
     return _ESCAPE.sub(convert, cell)
 
 
-def looks_escaped(cell: str) -> bool:
-    """Return whether a cell has escapes like those of cqlsh. JSON text also has bare quotes."""
+def looks_escaped(cell: str, delimiter: str) -> bool:
+    """Return whether a cell has escapes like those of a database. JSON also has bare quotes."""
+    if delimiter == "\t" and _TSV_ESCAPE.search(cell):
+        return True
     return "\\" in cell and bool(_TYPICAL_ESCAPE.search(cell)) and not _BARE_QUOTE.search(cell)

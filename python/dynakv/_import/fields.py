@@ -90,6 +90,8 @@ class Fields:
         encoded = f"{name}_base64"
         if self.get(encoded) is None or (self.has(name) and not self.text(encoded)):
             return None
+        if self.get(name) not in (None, ""):
+            raise ConfigError(f"the record has both {name!r} and {encoded!r}; remove one")
         text = self.text(encoded)
         try:
             return base64.b64decode(text, validate=True)

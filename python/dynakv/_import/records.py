@@ -332,11 +332,13 @@ class RecordReader:
         if looks_like_etcd(given):
             add("the key and the value look like etcd's Base64", "pass --format etcd")
         elif not schema.is_foreign and (dropped := fields.unused()):
-            if record.names_bucket or record.bucket_kind:
+            if record.names_bucket or record.bucket_kind or "written_at" in dropped:
                 dropped = [name for name in dropped if name not in _INFORMATIVE_FIELDS]
             if dropped:
                 names = ", ".join(repr(name[:40]) for name in dropped[:20])
                 advice = "keep all with --whole-record, or choose one with --value-column"
+                if record.expiry is not schema.expiry:
+                    advice = "--whole-record would keep them, but ignores the record's expiry"
                 add(f"these fields would be dropped: {names}", advice)
         if record.expiry is not schema.expiry and record.expiry.ttl >= _UNIX_TIME_MIN:
             advice = "if it is a Unix time, give it as ISO 8601 in 'expires_at'"

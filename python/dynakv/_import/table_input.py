@@ -25,6 +25,7 @@ __all__ = ["DELIMITERS", "Row", "TableFormat", "table_rows"]
 
 DELIMITERS = ",\t;|"
 _TITLE_LINES_MAX = 100
+_TITLE_CHARS_MAX = 1 << 16
 _LINE_END = re.compile("[\r\n]")
 _CELL_CHARS_MAX = 2 * VALUE_BYTES_MAX  # room for the largest value in Base64
 _LINE_CHARS_MAX = 2 * _CELL_CHARS_MAX
@@ -93,13 +94,35 @@ def _cells(line: str, delimiter: str) -> list[str]:
 
 
 def _is_padded(cells: Sequence[str]) -> bool:
-    return any(cell != cell.strip(" ") for cell in cells)
+    return any(cell != cell.strip(" \t\xa0") for cell in cells)
+
+
+def _note_rows_above(lines: Sequence[str], header: _Header, doubts: Doubts) -> None:
+    for number, line in enumerate(lines, 1):
+        cells = _cells(line, header.delimiter)
+        if max(2, len(header.cells)) <= len(_names(cells)) <= len(
+            header.columns
+        ) and not _is_padded(cells):
+            what = "this line has as many cells as the header below it, and would be skipped"
+            doubts.add(number, what, "if it is a row, move the header to the top")
+
+
+def _repeats_header(line: int, cells: Sequence[str], names: Sequence[str]) -> bool:
+    """`names` are the header's in lower case. A byte order mark hides the first cell's quotes."""
+    if len(cells) != len(names) or cells[0].strip('"').lower() not in names:
+        return False
+    given = [cell.strip('"').lower() for cell in cells]
+    if given != names and sorted(given) == sorted(names):
+        raise LineError(
+            line, "this header has another order of columns; import each file by its name"
+        )
+    return given == names
 
 
 def _find_header(lines: Iterator[str], form: TableFormat) -> _Header | None:
     """Consume lines up to the first that has the required columns; None for a blank file."""
     best: tuple[tuple[int, int], _Header] | None = None
-    previous = ""
+    above: list[str] = []
     for number, line in enumerate(islice(lines, _TITLE_LINES_MAX), 1):
         for delimiter in form.delimiters:
             cells = _cells(line, delimiter)
@@ -112,12 +135,9 @@ def _find_header(lines: Iterator[str], form: TableFormat) -> _Header | None:
             if header.cells and (best is None or rank > best[0]):
                 best = rank, header
         if best is not None and not form.missing(best[1].columns):
-            above = _cells(previous, best[1].delimiter)
-            if 1 < len(best[1].cells) == len(_names(above)) and not _is_padded(above):
-                what = "this line has as many cells as the header below it, and would be skipped"
-                form.doubts.add(number - 1, what, "if it is a row, move the header to the top")
+            _note_rows_above(above, best[1], form.doubts)
             return best[1]
-        previous = line
+        above.append(line[:_TITLE_CHARS_MAX])
     if best is None:
         if any(line.strip(BLANK + form.delimiters) for line in lines):
             raise LineError(1, f"there is no header in the first {_TITLE_LINES_MAX} lines")
@@ -174,7 +194,7 @@ def _note_doubts(line: int, cells: list[str], header: _Header, form: TableFormat
     if header.is_padded and _is_padded(cells):
         what = "spaces surround a cell, as in the header, and would be stored"
         form.doubts.add(line, what, "if they only align the columns, remove them")
-    if not form.escapes and any(map(looks_escaped, cells)):
+    if not form.escapes and any(looks_escaped(cell, header.delimiter) for cell in cells):
         form.doubts.add(line, "a cell would keep its backslashes", ESCAPES_ADVICE)
     # Databases write such formats without quoting, so a cell may begin with a literal quote.
     may_be_unquoted = header.delimiter not in ",;" and not form.escapes
@@ -200,7 +220,7 @@ def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, 
     if header is None:
         return
     names, columns = header.cells, header.columns
-    unnamed = set(columns) - set(names)
+    unnamed, lower_names = set(columns) - set(names), [name.lower() for name in names]
     if twice := [name for name, count in Counter(columns).items() if count > 1]:
         raise LineError(header.line, f"the header has the column {twice[0]!r} twice")
     if header.line > 1:
@@ -209,9 +229,11 @@ def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, 
         trimmed = _names(cells)
         if not trimmed:
             continue
-        if trimmed == names:
-            form.notify(f"skipped line {number}, which repeats the header")
-            continue
+        if _repeats_header(number, trimmed, lower_names):
+            if len(names) > 1:
+                form.notify(f"skipped line {number}, which repeats the header")
+                continue
+            form.doubts.add(number, "this row equals the header", "if it is a header, remove it")
         if len(cells) < len(names) or len(trimmed) > len(columns):
             may_be_escaped = not form.escapes and any("\\" in cell for cell in cells)
             raise LineError(

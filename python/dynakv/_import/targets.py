@@ -43,7 +43,9 @@ class Targets:
         is_taken = name in self._to_create or name in self._client.layout.buckets
         if is_taken or has_keys(self._client.bucket(name)):
             what = f"bucket {name!r} is of the kind {present}, but its records name the kind {kind}"
-            doubts.add(0, what, "import them into a new bucket with --bucket")
+            doubts.add(
+                0, what, "drop that bucket, or import its records alone with another --bucket"
+            )
         else:
             self._kinds[name] = self._to_create[name] = kind
 

@@ -68,11 +68,12 @@ def check_owner(directory: Path) -> None:
     ------
     ConfigError
     """
-    for path in (directory, directory / "db"):
+    nearest = next((it for it in (directory, *directory.parents) if os.path.isdir(it)), directory)
+    for path in (nearest, directory / "db"):
         if owner := other_owner_for_root(path):
             raise ConfigError(
                 f"{path} belongs to the user with ID {owner}, who could not read the files that "
-                f"root creates there; start the node as that user, or run: chown -R root {path}"
+                f"root creates there; start the node as that user, or give {directory} to root"
             )
 
 
@@ -83,9 +84,8 @@ def check_node_directory(directory: Path, name: str) -> None:
     ------
     ConfigError
     """
-    check_owner(directory)
+    check_owner(directory.absolute())
     if directory.name.isdecimal() and name.endswith(f"/{directory.name}"):
-        check_owner(directory.parent)
         _check_not_unsharded(directory.parent)
     if not _shard_numbers(directory) or _stored_node(directory):
         return

@@ -28,7 +28,7 @@ from dynakv.cli._errors import CONFLICT, FAILED, reports_errors, sibling_advice
 from dynakv.cli._options import At, Json, Null, Timeout
 from dynakv.cli._output import print_data, print_fields, print_table, say
 from dynakv.cli._quorums import Mode, PriorQuorum, ReadQuorum, WriteQuorum, as_quorum
-from dynakv.cli._scan import delete_all
+from dynakv.cli._scan import delete_all, listing_all
 
 __all__ = [
     "BucketOption",
@@ -298,7 +298,8 @@ def delete(
         if key is None:
             stats = {} if prefix or collection else stats_if_available(client, bucket, timeout)
             total = stats[bucket].keys if stats else None
-            keys = delete_all(values, text_as_bytes(prefix or ""), really=yes, total=total)
+            with listing_all(client, bucket, timeout):
+                keys = delete_all(values, text_as_bytes(prefix or ""), really=yes, total=total)
             _show_deleted(keys, really=yes, null=null, as_json=as_json)
             return
         wrote = values.delete(text_as_bytes(key), context=context_from_token(context))

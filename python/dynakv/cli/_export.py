@@ -115,18 +115,36 @@ def _place_in(number: int, text: bytes) -> _Place | None:
         raise ConfigError(f"cannot continue: line {number} is not an export record") from None
 
 
-def _cut_last_key(stream: IO[bytes]) -> _Place | None:
-    """Drop an interrupted export's last key, which may be incomplete; return the one before."""
+def _cut_last_key(stream: IO[bytes]) -> tuple[_Place | None, set[bytes]]:
+    """Drop an interrupted export's last key, which may be incomplete.
+
+    Return the key before it, and the buckets that remain in the file.
+    """
     last = kept = None
     offset = end = 0
+    buckets: set[bytes] = set()
     for number, text in enumerate(stream, 1):
         place = _place_in(number, text)
         if place is not None and place != last:
             kept, last, end = last, place, offset
+            buckets.update(kept[:1] if kept else ())
         offset += len(text)
     stream.seek(end)
     stream.truncate()
-    return kept
+    return kept, buckets
+
+
+def _resumed(stream: IO[bytes], client: dynakv.Client, names: Sequence[str]) -> _Place | None:
+    """Return the last complete key of an interrupted export of these buckets."""
+    last, present = _cut_last_key(stream)
+    wanted = {name_bytes(name): name for name in names}
+    passed = (it for it in wanted.keys() - present if last and it < last[0])
+    if present - wanted.keys() or any(has_keys(client.bucket(wanted[it])) for it in passed):
+        raise ConfigError(
+            "cannot continue: the interrupted export has other buckets; repeat its --bucket "
+            "options, or omit --continue"
+        )
+    return last
 
 
 def _chosen_buckets(client: dynakv.Client, names: Sequence[str] | None) -> list[str]:
@@ -234,7 +252,7 @@ def export(
         # A bar would overwrite the lines of an export to the same terminal.
         progress = Progress("exporting", total, hidden=file == "-" and sys.stdout.isatty())
         with _output(file, resume=resume) as stream, progress:
-            last = _cut_last_key(stream) if resume else None
+            last = _resumed(stream, client, names) if resume else None
             for lines in _keys_after(client, names, last, timeout):
                 stream.writelines(
                     json_text(it, ascii_only=is_ascii).encode() + b"\n" for it in lines

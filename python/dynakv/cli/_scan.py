@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import base64
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from itertools import islice
 from typing import Annotated, Any
 
 import typer
 
 import dynakv
+from dynakv._admin.pending_writes import pending_writes
+from dynakv._common.arguments import bucket_name
 from dynakv._common.escapes import is_plain, quoted
 from dynakv._common.reading import counted
 from dynakv._import.typed_json import printed_value
@@ -27,6 +31,7 @@ __all__ = [
     "after_option",
     "delete_all",
     "limit_of",
+    "listing_all",
     "print_key",
     "scan",
     "start_key",
@@ -95,6 +100,19 @@ def print_key(found: dynakv.GetResult[bytes], *, values: bool, null: bool) -> No
     else:
         within = () if found.collection is None else (found.collection,)
         print_fields(*within, found.key, *raws, null=null)
+
+
+@contextmanager
+def listing_all(client: dynakv.Client, bucket: str, timeout: float) -> Iterator[None]:
+    """Wait for hints before a block that scans, and fail after it if some were not delivered."""
+    properties = dict(client.layout.properties(bucket_name(bucket)))
+    missing = pending_writes(client._connection, [properties], timeout)
+    yield
+    if missing:
+        raise dynakv.RequestTimeout(
+            f"{missing}, so keys may have been omitted; run the command again when dynakv status "
+            "shows no hints"
+        )
 
 
 def _print_sizes(bucket: str, sizes: list[dynakv.KeySize], *, as_json: bool) -> None:
@@ -172,7 +190,7 @@ def scan(
     if largest is not None:
         if behind is not None or values or siblings or null or r is not None:
             raise typer.BadParameter(
-                "--largest cannot be combined with --after, --values, --siblings, --r or -0"
+                "--largest cannot be combined with --after, --values, --siblings, -r or -0"
             )
         with connect(at, timeout, sessions=False) as client, Progress("reading") as progress:
             sizes = client.admin.largest_keys(
@@ -186,7 +204,7 @@ def scan(
                 hint_at_empty_bucket(client, bucket)
         _print_sizes(bucket, sizes, as_json=as_json)
         return
-    with connect(at, timeout) as client:
+    with connect(at, timeout) as client, listing_all(client, bucket, timeout):
         found = client.bucket(bucket).scan(
             text_as_bytes(prefix), after=behind, siblings=siblings, r=as_quorum(r), timeout=timeout
         )

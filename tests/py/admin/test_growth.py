@@ -83,6 +83,17 @@ def test_a_single_replica_is_reported_unless_all_files_state_it(kv):
 
 
 @pytest.mark.slow
+def test_nodes_report_settings_that_do_not_match(wait_until):
+    with dynakv.LocalCluster(3, storage="memory") as cluster:
+        admin = cluster.client().admin
+        wait_until(lambda: "is healthy" in admin.status()._repr_html_())
+        admin.commit(admin.plan(capacity={"n0": 2}))
+        cluster.wait_until("rebalanced")
+        subjects = {it.name: [subject for _, subject, _ in it.findings] for it in admin.status()}
+        assert ("settings" in subjects["n0"], "settings" in subjects["n1"]) == (True, False)
+
+
+@pytest.mark.slow
 def test_the_command_and_the_async_client_raise_n(run_cli):
     with dynakv.LocalCluster(1, storage="memory") as cluster:
         kv, change = cluster.client(), ("cluster", "change", "--at", cluster.addresses[0])

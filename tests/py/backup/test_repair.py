@@ -232,3 +232,13 @@ def test_a_restore_leaves_out_users_only_if_asked(new_cluster, tmp_path):
     assert "k" not in kv
     assert kv.admin.restore(tmp_path, users=False).users == "not restored"
     assert kv["k"] == b"secret"
+
+
+def test_the_buckets_of_a_single_node_get_the_replicas_of_a_larger_cluster(new_cluster, tmp_path):
+    _, old = new_cluster(1, buckets=POLICIES)
+    for name in POLICIES:
+        old.bucket(name).put("k", b"v")
+    old.admin.backup_to(tmp_path)
+    _, kv = new_cluster(3)
+    assert kv.admin.restore(tmp_path).restored == len(POLICIES)
+    assert {(it.n, it.r, it.w) for it in kv.admin.buckets().values()} == {(3, "quorum", "quorum")}

@@ -74,6 +74,15 @@ def test_another_kind_of_file_is_not_continued(run_cli, file, key, content):
     assert (file.read_text(), partial.read_text()) == ("yesterday\n", content)
 
 
+def test_an_export_of_other_buckets_is_not_continued(run_cli, file, kv, key):
+    kv.bucket(f"a-{key}").put("k", b"v")
+    file.with_name("all.jsonl.partial").write_text(run_cli("export", "--bucket", key).stdout)
+    for more in ["--bucket", key], []:
+        refused = run_cli("export", file, "--continue", "--bucket", f"a-{key}", *more, exits=2)
+        assert "other buckets" in refused.stderr
+    assert file.read_text() == "yesterday\n"
+
+
 def test_a_complete_export_is_not_continued(run_cli, file, kv, key):
     run_cli("export", file, "--bucket", key)
     kv.bucket(key).put_many({f"k{n}": b"new" for n in range(10)})

@@ -58,6 +58,7 @@ TEXTS = {
     "TSV": 'value\tnote\tkey\nKöln, "old"\t\ta\n1.50\t\t007\n',
     "title and empty rows": "Cities, by key\n\n,\n" + CSV.replace("\n", "\n\n,\n"),
     "repeated header": CSV.replace("007", "key,value\n007"),
+    "files with marks in a row": CSV.replace("007", '\ufeff"Key","Value"\n007'),
     "spaces in the header": CSV.replace("key,value", " key , value"),
 }
 FORMS = [
@@ -99,6 +100,8 @@ def test_json_values_are_stored_as_json(load, kv, key):
         ("key:value\nk:a,b\n", ["--delimiter", ":"], b"a,b"),
         ('key,value\nk," a\r\nb "\n', [], b" a\r\nb "),
         ("key,value\nk,\n", [], b""),
+        ("key\tvalue\nk\t\\N\n", ["--backslash-escapes"], b""),
+        ('{"key": "k", "value": "v", "written_at": "2030", "context": "AA"}', [], b"v"),
         ('key,value,"a, b"\nk,  v,x\n', ["--value-column", "value"], b"  v"),
         (",key,,\n7,k,,x\n", ["--whole-record"], b'{"column 1":"7","key":"k","column 4":"x"}'),
         (",value\nk,v\n", ["--key-column", "column 1"], b"v"),
@@ -140,6 +143,8 @@ GOOD = '{"key": "k", "value": "v"}\n'
         (gzip.compress(GOOD.encode() * 900)[:-9], "cannot read it: Compressed file ended"),
         (b"PK\x03\x04\xfe", "line 1: byte 0xfe is not valid utf-8"),
         (GOOD + '{"Key": "k", "KEY": "l", "value": 1}', "line 2: both 'Key' and 'KEY' can mean"),
+        ("key,value\na,1\nvalue,key\n2,b\n", "line 3: this header has another order"),
+        (GOOD + '{"key": "l", "value": 1, "value_base64": "YQ=="}', "line 2: the record has both"),
         ("key,Value,VALUE\nk,a,b\n", "both 'Value' and 'VALUE' can mean"),
         (GOOD + '{"key": "l", "value": 1, "bucket_kind": "x"}', "line 2: 'bucket_kind' is 'x'"),
         (" key | value\n-----+------\n a   | b\n", "line 2: the header in line 1 has 2 columns"),
@@ -274,6 +279,10 @@ def test_a_token_may_straddle_the_read_window(tmp_path):
         ("a,1\nkey,value\nz,2\n", "line 1: this line has as many cells as the header", "z"),
         ('key\tvalue\na\t"1\nb\t2"\nc\t3\n', "line 2: a quoted cell spans lines", "ac"),
         ('key|value\na|"1\nb|2"\n', "--no-quotes", "a"),
+        ("a,1\nc,\n\nkey,value\nz,2\n", "line 1: this line has as many cells", "z"),
+        ("key,\tvalue\na,\tb\n", "line 2: spaces surround a cell", "a"),
+        ("key\tvalue\na\tone\\ntwo\nb\t\\N\n", "backslashes (and likewise in 1", "ab"),
+        ("key,value,ttl,note\na,1,60,x\n", "ignores the record's expiry", "a"),
         (",key,value\n7,a,1\n", "would be dropped: 'column 1'", "a"),
         ("key,value,total,context\na,1,2,3\n", "would be dropped: 'total', 'context'", "a"),
         ("key,value,Value\na,1,2\n", "would be dropped: 'Value'", "a"),
@@ -297,6 +306,13 @@ def test_an_ambiguous_file_is_imported_only_as_written(load, stored, text, words
 def test_no_row_is_special(load, stored, text):
     assert load(text).stderr == ""
     assert len(stored()) == 2
+
+
+def test_a_single_column_may_contain_its_own_name(load, stored):
+    arguments = "word\napple\nword\n", "--key-column", "word", "--whole-record"
+    assert "line 3: this row equals the header" in load(*arguments, exits=2).stderr
+    load(*arguments, "--as-written")
+    assert set(stored()) == {b"apple", b"word"}
 
 
 def test_one_refusal_names_every_kind_of_doubt(load):

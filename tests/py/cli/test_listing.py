@@ -5,7 +5,10 @@ import copy
 import json
 import pickle
 
+import dynakv
 import pytest
+
+from tests.batches import outcomes_of
 
 pytest.importorskip("typer")
 
@@ -64,3 +67,20 @@ def test_the_command_names_the_collection(forked, run_cli):
     assert (item["collection"], item["key"]) == ("bob", "fork")
     assert "use --json" in run_cli(*command, "-0", exits=2).stderr
     assert "raise --limit" in run_cli(*command, "--limit", 2).stderr
+
+
+@pytest.mark.slow
+def test_a_command_that_scans_fails_while_writes_are_only_in_hints(run_cli, wait_until):
+    with dynakv.LocalCluster(5, storage="memory") as cluster:
+        cluster.partition([0, 1], [2, 3, 4])
+        kv, at = cluster.client(via=0), ("--at", cluster.addresses[2], "--timeout")
+        data = {f"k{number}": b"v" for number in range(60)}
+        wait_until(
+            lambda: all(isinstance(it, dynakv.PutResult) for it in outcomes_of(kv.put_many, data)),
+            timeout_s=60,
+        )
+        assert "--partial" in run_cli("export", *at, 1, exits=1).stderr
+        assert "waiting in hints" in run_cli("scan", "-r", 1, *at, 1, exits=1).stderr
+        cluster.heal()
+        assert len(run_cli("export", *at, 60).stdout.splitlines()) >= 60
+        assert "60 keys" in run_cli("del", "--prefix", "k", "--yes", *at, 60).output

@@ -94,9 +94,10 @@ def test_root_does_not_start_on_the_data_of_another_user(tmp_path, foreign):
     config = dynakv.NodeConfig(name="n1", data_dir=tmp_path, n=1)
     starts = [
         dynakv.Node(config).start,
-        dynakv.Node(config.changed(name="n1/0", data_dir=tmp_path / "0")).start,
         lambda: dynakv.LocalCluster(1, data_dir=tmp_path),
     ]
+    if not foreign:
+        starts.append(dynakv.Node(config.changed(data_dir=tmp_path / "new/data")).start)
     for start in starts:
         with pytest.raises(dynakv.ConfigError, match="belongs to the user with ID 61234"):
             start()

@@ -87,6 +87,11 @@ class FindingList {
     if (counter("node.store_background_errors") != 0) {
       degraded("storage", "The storage engine of " + name + " reports errors; check its log");
     }
+    if (counter("node.settings_differ") != 0) {
+      needs_attention("settings",
+                      "The configuration of " + name +
+                          " does not match the cluster; dynakv status names the remedy");
+    }
     if (!status_.ready) degraded("members", name + " is not ready for writes");
     if (status_.recovering) needs_attention("members", name + " is copying data from other owners");
     if (status_.symptom != Symptom::none) {

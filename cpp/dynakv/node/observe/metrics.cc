@@ -119,6 +119,8 @@ constexpr MetricRow kRows[] = {
      "By how much this node's clock is ahead of the cluster's time; 0 if they agree."},
     {"clock_behind_ms", "dynakv_clock_behind_seconds",
      "By how much this node's clock is behind the cluster's time; 0 if they agree."},
+    {"node.settings_differ", "dynakv_settings_differ",
+     "1 while the node's configuration does not match the cluster."},
     {"node.start_time", "dynakv_start_time_seconds", "Unix time at which the node started."},
     // The disk.
     {"node.last_backup_time", "dynakv_last_backup_time_seconds",

@@ -1,5 +1,6 @@
 #include "dynakv/node/server/node_monitor.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -54,12 +55,17 @@ std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& source
   count("resource_shortages", resource_shortages_);
   count("logins_failed", logins_failed_);
   count("connection_exceptions", connection_exceptions_);
+  const bool differs_from_peer = std::ranges::any_of(
+      with_other_settings_, [this](const NodeId& peer) { return members_.contains(peer); });
+  count("settings_differ", differs_from_peer || lacks_replicas_ || !placement_warning_.empty());
   count("start_time", static_cast<std::uint64_t>(started_at_.milliseconds / 1000));
   return values;
 }
 
 void NodeMonitor::compare_settings(const Hello& hello) {
+  with_other_settings_.erase(hello.sender);
   for (const std::string& line : setting_warnings(options_, hello)) {
+    with_other_settings_.insert(hello.sender);
     warn_throttled(settings_throttle_, line, line);
   }
 }
@@ -69,6 +75,10 @@ void NodeMonitor::follow_placement(const NodeCore& core) {
   if (layout == nullptr || std::exchange(followed_layout_, layout->version) == layout->version) {
     return;
   }
+  members_.clear();
+  for (const Member& member : layout->members) members_.insert(member.id);
+  lacks_replicas_ = layout->properties_of(kOtherBuckets).n == 1 && members_.size() > 1 &&
+                    options_.configured_n != "1";
   const Member* self = layout->find(core.id());
   const std::string warning = self != nullptr ? placement_warning(options_, *self) : "";
   if (std::exchange(placement_warning_, warning) != warning && !warning.empty()) {

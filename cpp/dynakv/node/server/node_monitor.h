@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 
 #include "dynakv/node/net/access_control.h"
@@ -77,6 +78,10 @@ class NodeMonitor final : public ConnectionProblems {
   std::map<std::string, std::pair<Instant, Instant>> failed_dials_;
   LayoutVersion followed_layout_{};
   std::string placement_warning_;
+  std::set<NodeId> members_;
+  std::set<NodeId> with_other_settings_;
+  /// The default N is 1, although there are other members and the configuration has a higher one.
+  bool lacks_replicas_ = false;
   Instant behind_since_ = Instant::far_future();
   bool has_logged_lag_ = false;
   ClockStatus logged_clock_;
