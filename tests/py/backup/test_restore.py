@@ -241,8 +241,9 @@ def test_users_and_rights(new_cluster, tmp_path):
         old.client(auth=shop).admin.restore(tmp_path)
     assert admin.restore(tmp_path).users == "unchanged"
 
-    report = new_cluster()[1].admin.restore(tmp_path)
-    assert (report.users, "no TLS" in report.notes[-1]) == ("not restored", True)
+    _, without_tls = new_cluster()
+    with pytest.raises(dynakv.ConfigError, match=r"no TLS.*--no-users"):
+        without_tls.admin.restore(tmp_path)
     new, kv = new_cluster(tls=True)
     assert kv.admin.restore(tmp_path, users=False).users == "not restored"
     assert kv.admin.restore(tmp_path, dry_run=True).users == "restored"

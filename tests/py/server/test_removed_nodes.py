@@ -159,7 +159,7 @@ class Pair:
     def join(self):
         self.b.wait_ready(60, peers=1)
         self.wait(lambda: "b" in self.a.status().connected)
-        self.kv.admin.commit(self.kv.admin.plan(join=["b"]))
+        self.kv.admin.commit(self.kv.admin.plan(join=["b"], n=1))
         self.wait(lambda: not self.kv.admin.moves_left())
 
     def leave(self):
@@ -261,7 +261,7 @@ def test_a_local_cluster_restarts_a_dead_member_as_a_spare(tmp_path, mode, wait_
     with dynakv.LocalCluster(2, n=2, data_dir=tmp_path, mode=mode) as cluster:
         kv = cluster.client()
         cluster.add_node()
-        kv.admin.commit(kv.admin.plan(join=["n2"]))
+        kv.admin.commit(kv.admin.plan(join=["n2"], n=2))
         cluster.wait_until("rebalanced")
         kv.put_many(DATA)
         cluster.kill(2)
@@ -270,6 +270,6 @@ def test_a_local_cluster_restarts_a_dead_member_as_a_spare(tmp_path, mode, wait_
         cluster.restart(2)
         assert len(kept_stores(tmp_path / "n2")) == 1
         wait_until(lambda: any("n2" in it.connected for it in kv.admin.status()))
-        kv.admin.commit(kv.admin.plan(join=["n2"]))
+        kv.admin.commit(kv.admin.plan(join=["n2"], n=2))
         cluster.wait_until("rebalanced")
         assert contents(kv) == DATA

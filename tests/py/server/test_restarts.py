@@ -129,7 +129,7 @@ def test_a_first_member_restarts_with_its_list_after_a_join(tmp_path, free_ports
     joining = dynakv.NodeConfig(name="b", storage="memory", contact_points=(address,))
     with dynakv.Node(config), dynakv.Node(joining), dynakv.connect(address) as kv:
         wait_until(lambda: kv.admin.status()[0].peers)
-        kv.admin.commit(kv.admin.plan(join=["b"]))
+        kv.admin.commit(kv.admin.plan(join=["b"], n=1))
     with dynakv.Node(config) as again:
         assert sorted(member.name for member in again.layout.members) == ["a", "b"]
 

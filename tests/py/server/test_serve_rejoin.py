@@ -24,7 +24,7 @@ def grow(machines, founders, joining, **settings):
     nodes = [f"{name}/{i}" for name in joining for i in range(shards)] if shards else joining
     machines.wait_until_known(founders[0], *nodes)
     with machines.connect(founders[0]) as kv:
-        kv.admin.commit(kv.admin.plan(join=nodes), timeout=60)
+        kv.admin.commit(kv.admin.plan(join=nodes, n=kv.properties.n), timeout=60)
         machines.wait(lambda: not kv.admin.moves_left())
         kv.admin.set_bucket("kept", n=3, r=2, w=2, timeout=60)
         machines.wait(lambda: not kv.admin.moves_left())
@@ -233,7 +233,7 @@ def test_the_founder_of_a_local_cluster_rejoins_with_its_settings(mode, tls):
     with dynakv.LocalCluster(1, mode=mode, tls=tls) as cluster:
         kv = cluster.client(options=dynakv.RequestOptions(timeout=30))
         cluster.add_node()
-        kv.admin.commit(kv.admin.plan(join=["n1"]))
+        kv.admin.commit(kv.admin.plan(join=["n1"], n=1))
         cluster.wait_until("rebalanced", timeout=120)
         kv.admin.set_bucket("kept", n=2, r=1, w=2)
         cluster.wait_until("rebalanced", timeout=120)

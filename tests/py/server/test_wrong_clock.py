@@ -46,7 +46,7 @@ def test_redis_times_and_ttls_follow_the_majority_and_the_clock_is_named(machine
             assert all(before - 2 <= int(each) <= time.time() + 2 for each in times)
             machines.wait_for_log("n3", f"clock is 7200 s {words} the cluster's time")
             status = " ".join(machines.run("n1", "status").split())
-            assert f"the clock of n3 is 7,200 s {words} the cluster's time" in status
+            assert f"the clock of n3 is 7200 s {words} the cluster's time" in status
 
         set_clock(machines, 0)
         machines.wait_for_log("n3", "clock agrees with the cluster's time again")
