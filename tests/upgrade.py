@@ -1,11 +1,10 @@
-"""./dev upgrade: a rolling upgrade from an earlier release to this one, under load, and back.
+"""./dev upgrade: a rolling upgrade from the previous release to this one, under load, and back.
 
 Three processes of the earlier release take writes. They are stopped and started with this release,
 one after the other, and then with the earlier one again. Clients of both releases write all the
 time, and no acknowledged write may be missing.
-If the earlier release has collections, data types and the Redis protocol, those are written at each
-step and read through every node, and a counter is incremented all the time. The same goes for
-strong buckets, their locks and strong Redis databases.
+Collections, data types, Redis keys, strong buckets and locks are written at each step and read
+through every node, and counters are incremented all the time.
 """
 
 from __future__ import annotations
@@ -20,7 +19,6 @@ import threading
 import time
 from contextlib import ExitStack
 from pathlib import Path
-from types import ModuleType
 
 import dynakv
 
@@ -35,7 +33,7 @@ COUNTER_BUCKETS = {features: features.TYPED, strong: strong.KEYED}
 class Process:
     """A node that is started by one release or the other."""
 
-    def __init__(self, name: str, folder: Path, members: dict[str, str], resp: str | None) -> None:
+    def __init__(self, name: str, folder: Path, members: dict[str, str], resp: str) -> None:
         self.name = name
         self.resp = resp
         self._folder = folder
@@ -46,8 +44,7 @@ class Process:
         """Run `dynakv serve` of the release that this interpreter has."""
         members = [f"--member={name}={address}" for name, address in self._members.items()]
         command = [python, "-m", "dynakv", "serve", "--name", self.name]
-        command += ["--data-dir", str(self._folder / self.name), *members]
-        command += ["--resp", self.resp] if self.resp else []
+        command += ["--data-dir", str(self._folder / self.name), "--resp", self.resp, *members]
         with (self._folder / f"{self.name}.log").open("ab") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log, cwd=self._folder)
 
@@ -159,12 +156,9 @@ class Incrementer(threading.Thread):
 class FeatureCheck:
     """Writes `features` through one node after another, and reads all so far through each."""
 
-    def __init__(
-        self, client: dynakv.Client, nodes: list[Process], kinds: list[ModuleType]
-    ) -> None:
+    def __init__(self, client: dynakv.Client, nodes: list[Process]) -> None:
         self._client = client.with_options(timeout=PATIENCE_S)
-        self._addresses = [node.resp for node in nodes if node.resp]
-        self._kinds = kinds
+        self._addresses = [node.resp for node in nodes]
         self._tokens: dict[str, dict[str, int]] = {}
         self.tags: list[str] = []
 
@@ -172,27 +166,20 @@ class FeatureCheck:
         """Return the number of differences."""
         for address in self._addresses:
             self.tags.append(f"set {len(self.tags)}")
-            for kind in self._kinds:
+            for kind in COUNTER_BUCKETS:
                 kind.write(self._client, address, self.tags[-1])
-            if strong in self._kinds:
-                self._tokens[self.tags[-1]] = strong.take_locks(self._client, self.tags[-1])
+            self._tokens[self.tags[-1]] = strong.take_locks(self._client, self.tags[-1])
         found = [
             f"through {address}: {difference}"
             for address in self._addresses
             for tag in self.tags
-            for kind in self._kinds
+            for kind in COUNTER_BUCKETS
             for difference in kind.differences(self._client, address, tag)
         ]
         for tag, tokens in self._tokens.items():
             found += strong.lock_differences(self._client, tag, tokens)
         sys.stdout.writelines(f"{line}\n" for line in found)
         return len(found)
-
-
-def has_features(python: str, kind: ModuleType) -> bool:
-    """Return whether the release of this interpreter has `features`, or `strong`."""
-    script = f"import {kind.__name__} as kind; print(kind.are_available())"
-    return subprocess.check_output([python, "-c", script], text=True).strip() == "True"
 
 
 def wait_for_all(client: dynakv.Client) -> None:
@@ -203,15 +190,6 @@ def wait_for_all(client: dynakv.Client) -> None:
         if time.monotonic() > deadline:
             raise SystemExit("the nodes were not ready in time")
         pause.wait(0.1)
-
-
-def creates_bucket_or_says_why(client: dynakv.Client, name: str) -> bool:
-    """Create a bucket with quorums that nodes before 0.5.0 would refuse in a layout."""
-    try:
-        client.admin.create_bucket(name, r=1, w=1, timeout=PATIENCE_S)
-    except dynakv.ConfigError as error:
-        return "all members are upgraded" in str(error)
-    return True
 
 
 def missing(client: dynakv.Client | dynakv.Bucket, acked: list[str]) -> int:
@@ -232,12 +210,9 @@ def main() -> int:
     earlier = os.path.abspath(sys.argv[1])
     failures = 0
     with tempfile.TemporaryDirectory() as name:
-        kinds = [each for each in COUNTER_BUCKETS if has_features(earlier, each)]
         free = free_addresses(2 * len(NAMES))
         members = {each: free.pop() for each in NAMES}
-        nodes = [
-            Process(each, Path(name), members, free.pop() if kinds else None) for each in NAMES
-        ]
+        nodes = [Process(each, Path(name), members, free.pop()) for each in NAMES]
         try:
             for node in nodes:
                 node.start(earlier)
@@ -246,10 +221,10 @@ def main() -> int:
             writer = Writer(client)
             writer.start()
             earlier_client = EarlierClient(earlier, list(members.values()))
-            check, incrementers = FeatureCheck(client, nodes, kinds), []
-            for kind in kinds:
+            check, incrementers = FeatureCheck(client, nodes), []
+            for kind, bucket in COUNTER_BUCKETS.items():
                 kind.create_buckets(client)
-                incrementers.append(Incrementer(client, COUNTER_BUCKETS[kind]))
+                incrementers.append(Incrementer(client, bucket))
                 incrementers[-1].start()
             failures += check.step()
             for release, python in (("this release", sys.executable), ("back again", earlier)):
@@ -257,8 +232,7 @@ def main() -> int:
                     node.stop()
                     node.start(python)
                     wait_for_all(client)
-                    if strong in kinds:
-                        failures += not creates_bucket_or_says_why(client, release + node.name)
+                    client.admin.create_bucket(release + node.name, r=1, w=1, timeout=PATIENCE_S)
                     failures += check.step()
                 earlier_client.check()
                 acked = list(writer.acked)
@@ -273,8 +247,7 @@ def main() -> int:
             writer.halt()
             print(f"{writer.failed} writes failed meanwhile")
             failures += sum(not each.finish() for each in incrementers)
-            if kinds:
-                print(f"{len(check.tags)} sets of items, data types and Redis keys were compared")
+            print(f"{len(check.tags)} sets of items, data types and Redis keys were compared")
             client.close()
         finally:
             for node in nodes:

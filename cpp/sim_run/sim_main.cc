@@ -56,9 +56,9 @@ struct Arguments {
   bool no_rocksdb = false;
   /// No slot gets other owners: nobody joins or leaves, and nobody is called dead.
   bool fixed_members = false;
-  /// Every plan without older nodes clears a bucket.
+  /// Every plan clears a bucket.
   bool clears = false;
-  /// Every plan without older nodes has disks that the nodes' data fills.
+  /// Every plan has disks that the nodes' data fills.
   bool small_disks = false;
   /// Every plan has collections.
   bool collections = false;
@@ -151,14 +151,8 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
   }
   if (arguments.clears) limits.clears_percent = 100;
   if (arguments.small_disks) limits.small_disks_percent = 100;
-  if (arguments.collections) {
-    limits.collections_percent = 100;
-    limits.mixed_releases_percent = 0;
-  }
-  if (arguments.frontends) {
-    limits.frontends_percent = 100;
-    limits.mixed_releases_percent = 0;
-  }
+  if (arguments.collections) limits.collections_percent = 100;
+  if (arguments.frontends) limits.frontends_percent = 100;
   SeedRun run{dynakv::draw_plan(seed, limits), {}};
   dynakv::add_frontends(run.plan);
   run.plan.simulation.tracing = arguments.trace;

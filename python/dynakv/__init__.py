@@ -19,7 +19,7 @@ from importlib.metadata import PackageNotFoundError as _PackageNotFoundError
 from importlib.metadata import version as _version
 
 # The first comes first: it refuses interpreters in which the native module would hang.
-from dynakv import _interpreter, _renamed, resolvers  # noqa: F401
+from dynakv import _interpreter, resolvers  # noqa: F401
 from dynakv._admin.activity import Activity, DatabaseStatus, HotKey, Traffic
 from dynakv._admin.admin import Admin
 from dynakv._admin.bucket_clears import ClearResult
@@ -42,7 +42,6 @@ from dynakv._common.exceptions import (
     ArgumentTypeError,
     AuthError,
     BatchError,
-    ClockSkewError,
     ClosedError,
     ConditionFailed,
     ConfigError,
@@ -98,8 +97,6 @@ from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult, Resolver, StandIn
 from dynakv._values.siblings import Dot, Sibling
 
-_renamed.add_former_names()
-
 try:
     __version__ = _version("dynakv")
 except _PackageNotFoundError:  # run from a source tree
@@ -129,7 +126,6 @@ __all__ = [
     "BucketStats",
     "ClearResult",
     "Client",
-    "ClockSkewError",
     "ClosedError",
     "Codec",
     "Collection",

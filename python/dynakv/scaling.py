@@ -60,10 +60,6 @@ class Platform(Protocol):
     def has_marked_volume(self, number: int) -> bool:
         """Return whether a marked volume still exists. A new one has no mark."""
 
-    def delete_volume(self, number: int) -> None:
-        """Do nothing. The controller never calls this, so a subclass need not define it."""
-        return
-
 
 @dataclass(frozen=True, slots=True)
 class Progress:

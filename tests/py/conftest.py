@@ -129,20 +129,3 @@ def s3_server(tmp_path_factory):
         pytest.skip("no S3 server is installed; .ci/run installs one")
     with running_server(tmp_path_factory.mktemp("s3")) as server:
         yield server
-
-
-@pytest.fixture
-def older_nodes(monkeypatch):
-    """Make the named nodes of this process speak as an older release does."""
-    native_options = dynakv.NodeConfig._native_options
-
-    def choose(names, *, wire_version):
-        def older_options(config):
-            options = native_options(config)
-            if config.name in names:
-                options.wire_version = wire_version
-            return options
-
-        monkeypatch.setattr(dynakv.NodeConfig, "_native_options", older_options)
-
-    return choose

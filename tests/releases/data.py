@@ -4,11 +4,11 @@
 
     cluster/        the data_dir of a LocalCluster
     contexts/       bytes(context), named by key
-    pickles/        results, statuses, options and errors; NAME.json has their plain attributes
+    pickles/        the context of the key "read"
     placement.json  owners of some keys in each bucket
-    features/       a second cluster with `tests.releases.features`, if the release has them
+    features/       a second cluster with `tests.releases.features`
     backups/        a backup of that cluster
-    strong/         a third cluster with `tests.releases.strong`, if the release has them
+    strong/         a third cluster with `tests.releases.strong`
     strong-backups/ a backup of that cluster, made before it got its garbage
     strong.json     the tokens of its locks, and a context
 """
@@ -73,21 +73,6 @@ def placement(layout: dynakv.Layout) -> dict[str, list[str]]:
     }
 
 
-def plain_attributes(thing: object) -> dict[str, str]:
-    """Return the public attributes that have the same repr in every release."""
-    found = {}
-    for name in dir(thing):
-        if name.startswith("_"):
-            continue
-        try:
-            value = getattr(thing, name)
-        except dynakv.DynakvError:
-            continue
-        if isinstance(value, (bool, int, float, str, bytes)):
-            found[name] = repr(value)
-    return found
-
-
 def write_keys(cluster: dynakv.LocalCluster) -> dict[str, dynakv.Context]:
     one, other = cluster.client(via=0), cluster.client(via=0)
     for bucket, pairs in FLUSHED.items():
@@ -109,27 +94,6 @@ def write_keys(cluster: dynakv.LocalCluster) -> dict[str, dynakv.Context]:
     for value in (b"water", b"coffee", b"tea"):
         written = other.put("written", value, w=3)
     return {"read": one.get("read", r=3).context, "written": written.context}
-
-
-def write_pickles(cluster: dynakv.LocalCluster, folder: Path) -> None:
-    kv = cluster.client()
-    got, status = kv.get("read", explain=True), kv.admin.status()[0]
-    things = [got, got.context, got.siblings[0], got.siblings[0].dot, got.explain]
-    things += [kv.put("pickled", b"v", w=3), status, status.peers[0], kv.admin.where("read")]
-    things += [kv.bucket("likes").properties, kv.layout, kv.layout.members[0]]
-    things += [dynakv.NodeConfig(name="n", data_dir="/data"), dynakv.RetryPolicy()]
-    things += [dynakv.QuorumTimeout("late", op="put", required=2, in_doubt=True)]
-    if hasattr(dynakv, "ClockSkewError"):
-        things.append(dynakv.ClockSkewError("ahead"))
-    folder.mkdir()
-    for thing in things:
-        try:
-            pickled = pickle.dumps(thing)
-        except TypeError:  # not promised by this release
-            continue
-        name = type(thing).__name__
-        (folder / f"{name}.pickle").write_bytes(pickled)
-        (folder / f"{name}.json").write_text(json.dumps(plain_attributes(thing)))
 
 
 def open_features(folder: Path, **fields: Any) -> dynakv.LocalCluster:
@@ -198,17 +162,16 @@ def leave_garbage(cluster: dynakv.LocalCluster) -> None:
 
 def write(folder: Path) -> None:
     """Fill the empty `folder` with the installed release."""
-    if features.are_available():
-        write_features(folder)
-    if strong.are_available():
-        write_strong(folder)
+    write_features(folder)
+    write_strong(folder)
     with open_cluster(folder) as cluster:
         contexts = write_keys(cluster)
-        write_pickles(cluster, folder / "pickles")
         (folder / "placement.json").write_text(json.dumps(placement(cluster.layout())))
     (folder / "contexts").mkdir()
     for key, context in contexts.items():
         (folder / "contexts" / key).write_bytes(bytes(context))
+    (folder / "pickles").mkdir()
+    (folder / "pickles" / "Context.pickle").write_bytes(pickle.dumps(contexts["read"]))
 
     with open_cluster(folder) as cluster:  # a start flushes the WAL
         cluster.kill(2)

@@ -19,11 +19,6 @@ EXPIRY_MS = round(EXPIRY.timestamp() * 1000)
 ODD = b"\x00\xff"
 
 
-def are_available() -> bool:
-    """Return whether the installed release has these features."""
-    return hasattr(dynakv.Bucket, "counter")
-
-
 def create_buckets(kv: dynakv.Client) -> None:
     for name in (TYPED, REDIS):
         kv.admin.create_bucket(name, conflict="crdt", timeout=60)

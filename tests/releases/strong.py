@@ -22,11 +22,6 @@ LOCK_TTL = 90 * 365 * 86400
 _ADD_ENTRIES = "for n = 1, ARGV[1] do redis.call('XADD', KEYS[1], '1-' .. n, 'n', n) end"
 
 
-def are_available() -> bool:
-    """Return whether the installed release has these features."""
-    return hasattr(dynakv.Bucket, "lock")
-
-
 def create_buckets(kv: dynakv.Client) -> None:
     kv.admin.create_bucket(KEYED, conflict="strong", timeout=60)
     for name in (SINGLE, f"db{DATABASE}"):

@@ -108,7 +108,7 @@ class _Replica(NamedTuple):
 
 
 def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
-    """Ask all members. Those of earlier releases report nothing, and do not count as lagging."""
+    """Ask all members. One that has no layout yet reports nothing."""
     layout = latest()
     ids = [member.id for member in layout.members]
     batch = yield lambda native, timeout, tag: native.activity(ids, timeout, tag)

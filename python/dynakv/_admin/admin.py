@@ -34,9 +34,6 @@ from dynakv._common.exceptions import DynakvError, RequestTimeout
 from dynakv._core import Layout
 from dynakv._data.requests import BucketProperties
 from dynakv._server.status import NodeStatus, Placement, members_near, node_statuses, placement
-from dynakv._server.status import (
-    PeerStatus as PeerStatus,  # pickles of release 8691680 name it here
-)
 
 _MOVE_POLL_S = 0.2
 

@@ -476,7 +476,7 @@ class BackupAdmin(UserAdmin):
     def _estimate_bucket(self, bucket: str) -> int | None:
         """Return roughly how many keys a bucket has, as the total of a progress display."""
         if not self.layout().properties(bucket_name(bucket)).get("single_partition"):
-            with contextlib.suppress(DynakvError):  # older nodes
+            with contextlib.suppress(DynakvError):
                 return self._run(bucket_stats(self.layout, bucket), 5.0)[bucket].keys or None
         return None
 
@@ -498,7 +498,7 @@ class BackupAdmin(UserAdmin):
             for name in ("", *layout.buckets)
         ):
             return None  # the nodes count elements as keys
-        with contextlib.suppress(DynakvError):  # older nodes, or no right to read all buckets
+        with contextlib.suppress(DynakvError):  # such as no right to read all buckets
             stats = self._run(bucket_stats(self.layout, None), 5.0)
             return sum(each.keys for each in stats.values()) or None
         up = up or self._members_up(layout.members)

@@ -36,8 +36,6 @@ class BucketAdmin(UserAdmin):
         ------
         AuthError
             Without the right to read the bucket, or all buckets.
-        VersionMismatch
-            If a node runs a release that does not count buckets.
 
         Examples
         --------
@@ -83,8 +81,6 @@ class BucketAdmin(UserAdmin):
             If the drop took effect, but a node did not finish erasing.
         ConfigError
             If the bucket's ``n`` is part of a change in progress.
-        VersionMismatch
-            If a node runs a release that cannot drop buckets.
 
         Examples
         --------

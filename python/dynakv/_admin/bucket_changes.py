@@ -166,10 +166,6 @@ def change_bucket(
             return (yield from change_bucket(latest, name, changes, is_new=False))
         if not has_keys and _takes_quorums_only_if_empty(layout, bucket, texts):
             has_keys = yield from _has_keys(layout, bucket)
-            if not has_keys and (yield from _has_older_members(layout)):
-                raise ConfigError(
-                    f"bucket {name!r} can have this r and w only when all members are upgraded"
-                )
         wish = layout.with_bucket(bucket, texts, has_keys)
         before, wanted = layout.properties(bucket), wish.coming_properties(bucket)
         has_other_policy = policy_of(before) != policy_of(wanted)
@@ -200,16 +196,6 @@ def _takes_quorums_only_if_empty(layout: Layout, bucket: bytes, texts: dict[str,
     except ConfigError:
         return True
     return False
-
-
-def _has_older_members(layout: Layout) -> Steps[bool]:
-    """Whether a member runs 0.4.0 or older, which refuses such quorums even for an empty bucket."""
-    answers = (yield _ask_nodes([member.id for member in layout.members], b"")).take_statuses()
-    # A status has no version, but every node since 0.5.0 has this counter.
-    return any(
-        not isinstance(each, DynakvError) and "reap_pass_ms" not in each["counters"]
-        for each in answers
-    )
 
 
 def _needs_two_steps(layout: Layout, bucket: bytes, texts: dict[str, str]) -> bool:

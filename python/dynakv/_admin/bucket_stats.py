@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from dynakv import _core
 from dynakv._admin.bucket_changes import Steps, responsive_members
 from dynakv._common.arguments import bucket_name
-from dynakv._common.exceptions import AuthError, DynakvError, NoNodesAvailable, VersionMismatch
+from dynakv._common.exceptions import AuthError, DynakvError, NoNodesAvailable
 from dynakv._common.names import name_from
 from dynakv._core import Layout
 
@@ -57,18 +57,12 @@ def ask_for_reports(
     batch = yield lambda native, timeout, tag: native.bucket_reports(
         (ids, bucket, skipped), min(timeout, timeout_max), tag
     )
-    names = {member.id: member.name for member in layout.members}
     statuses = {}
     for node, answer in zip(ids, batch.take_statuses(), strict=True):
         if isinstance(answer, AuthError):
             raise answer
         if isinstance(answer, DynakvError) or answer["layout_version"] == 0:
             continue
-        if "report" not in answer:
-            raise VersionMismatch(
-                f"node {names[node]} runs an older release that cannot count, clear or drop "
-                "buckets; upgrade all nodes first"
-            )
         statuses[node] = answer
     return statuses
 

@@ -69,9 +69,7 @@ def holdings(
             return Holding(node, problem="too much to send" if is_large else "no answer")
         held = answer["holding"]
         if not held["objects"]:
-            return Holding(
-                node, problem="older release" if answer["layout_version"] else "starting"
-            )
+            return Holding(node, problem="starting")
         own, *hinted = held["objects"]
         if held["copy"] == "damaged":
             return Holding(node, problem="corrupt replica")

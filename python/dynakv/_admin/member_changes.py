@@ -152,11 +152,11 @@ def unfinished_work(layout: Layout, statuses: Iterable[NodeStatus]) -> list[str]
 
 
 def _strong_slots(layout: Layout, status: NodeStatus) -> int:
-    """Blocked slots need an operator, and hold up only a move. Earlier releases do not tell."""
+    """Blocked slots need an operator, and hold up only a move."""
     slots = status.counters.get("strong_slots_to_copy", 0)
     if layout.stage == "moving":
         return slots
-    return slots - status.counters.get("strong_slots_blocked", slots)
+    return slots - status.counters.get("strong_slots_blocked", 0)
 
 
 def begin_change(latest: Callable[[], Layout], planned: Plan, *, force: bool) -> Steps[Layout]:

@@ -19,8 +19,6 @@ from dynakv._server.status import NodeStatus
 _PLACEMENT = ("zone", "capacity")
 _QUORUMS = ("r", "w")
 _OF_NEW_CLUSTERS = ("n", *_QUORUMS)
-# Release 0.2.0 reports these only as counters.
-_COUNTED_SETTINGS = ("value_bytes_max", "sibling_count_max")
 
 
 @dataclass(frozen=True)
@@ -120,12 +118,7 @@ def _disjoint_quorums(layout: Layout, statuses: Sequence[NodeStatus]) -> list[Mi
 def _differing_settings(statuses: Sequence[NodeStatus]) -> list[Mismatch]:
     nodes_by_value: dict[str, dict[str, list[str]]] = {}
     for status in statuses:
-        counted = {
-            name: str(status.counters[f"node.{name}"])
-            for name in _COUNTED_SETTINGS
-            if f"node.{name}" in status.counters
-        }
-        for name, value in {**counted, **(status.settings or {})}.items():
+        for name, value in (status.settings or {}).items():
             if name not in (*_PLACEMENT, *_OF_NEW_CLUSTERS):
                 nodes_by_value.setdefault(name, {}).setdefault(value, []).append(status.name)
     return [

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections import Counter
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 
 from dynakv import _core
 from dynakv._admin.data_loss import DataLoss, data_loss
@@ -147,17 +147,6 @@ class Plan:
 
 def _machines(layout: Layout) -> int:
     return len({machine_of(member.name) for member in layout.members})
-
-
-def _restore_plan(planned: Plan, state: list[object]) -> None:
-    """Unpickle a plan; those of earlier releases lack the last fields."""
-    values = [*state, *(each.default for each in fields(Plan)[len(state) :])]
-    for each, value in zip(fields(Plan), values, strict=True):
-        object.__setattr__(planned, each.name, value)
-
-
-# In Python 3.11.2, dataclass() replaces a method of this name in the class body.
-Plan.__setstate__ = _restore_plan  # type: ignore[attr-defined]
 
 
 def plan(

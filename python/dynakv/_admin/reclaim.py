@@ -13,7 +13,6 @@ from dynakv._common.exceptions import (
     NoNodesAvailable,
     RequestTimeout,
     StorageError,
-    VersionMismatch,
 )
 from dynakv._common.reading import readable_size
 from dynakv._core import Member
@@ -58,8 +57,6 @@ def reclaim_space(
             outcomes[member.name] = answer
         elif "node.store_reclaim_requests" in status.counters:
             pending[member] = status
-        elif "node.disk_total_bytes" in status.counters:
-            outcomes[member.name] = VersionMismatch("the node runs an older release")
         else:
             outcomes[member.name] = 0  # in memory
     heard_at = dict.fromkeys(pending, begun)

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from dynakv import _core
 from dynakv._admin.bucket_changes import Steps, newest_layout
 from dynakv._common.arguments import bucket_name
-from dynakv._common.exceptions import ConfigError, DynakvError, StaleError, VersionMismatch
+from dynakv._common.exceptions import ConfigError, DynakvError, StaleError
 from dynakv._core import Layout
 from dynakv._data.strong_requests import NEW_SNAPSHOT
 
@@ -140,8 +140,6 @@ class _Pass:
         snapshot = self.bucket, self.snapshot
         batch = yield lambda client, limit, tag: _core.recount(client, snapshot, step, (limit, tag))
         (outcome,) = batch.take_writes()
-        if isinstance(outcome, ConfigError) and "transaction is malformed" in str(outcome):
-            raise VersionMismatch("the bucket's proposer cannot recount; upgrade all nodes first")
         if isinstance(outcome, DynakvError):
             raise outcome
         return _Page(*_core.recount_result(outcome))

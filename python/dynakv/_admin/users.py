@@ -113,16 +113,7 @@ def change_user(
 
 
 def _with_grants(layout: Layout, name: bytes, grants: list[Grant]) -> Layout:
-    changed = layout.with_user(
-        name, [(each.right, utf8("a bucket", each.buckets)) for each in grants]
-    )
-    # Nodes refuse this too, but not those of earlier releases.
-    if layout.users() and not changed.users():
-        raise ConfigError(
-            "the last admin cannot be removed, because a cluster without users gives every "
-            "certificate all rights; grant admin to another user first"
-        )
-    return changed
+    return layout.with_user(name, [(each.right, utf8("a bucket", each.buckets)) for each in grants])
 
 
 def login_of(auth: tuple[str, str] | None) -> tuple[bytes, bytes]:

@@ -6,7 +6,7 @@ import heapq
 import os
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field
 from itertools import groupby
 from operator import itemgetter
 from pathlib import Path
@@ -85,16 +85,6 @@ class Verification:
     copies: int = 0
     uneven: list[UnevenKey] = field(default_factory=list)
     uneven_omitted: int = 0
-
-
-def _restore_verification(found: Verification, state: list[object]) -> None:
-    """Load a pickle; those of earlier releases lack the last field."""
-    for each, value in zip(fields(found), [*state, 0], strict=False):
-        object.__setattr__(found, each.name, value)
-
-
-# In Python 3.11.2, dataclass() replaces a method of this name in the class body.
-Verification.__setstate__ = _restore_verification  # type: ignore[attr-defined]
 
 
 def verify(

@@ -29,7 +29,6 @@
      ├ StorageError
      │  ├ CorruptionError
      │  └ DiskFull
-     ├ ClockSkewError                never raised
      ├ AuthError
      ├ ProtocolError ─ VersionMismatch
      └ InternalError
@@ -472,12 +471,6 @@ class DiskFull(StorageError):
     """
 
     code = "disk_full"
-
-
-class ClockSkewError(DynakvError):
-    """Never raised, because clock skew does not make a write fail. Kept for compatibility."""
-
-    code = "clock_skew"
 
 
 class AuthError(DynakvError):

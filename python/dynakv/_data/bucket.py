@@ -124,7 +124,7 @@ class Collection(CollectionBase[V], KeyOperations[V]):
 
     An item is read and written like a key of a bucket, by its sort key of 1 to 2048 bytes. All
     items have the same owners, which keep them in byte order. Every operation raises `ConfigError`
-    in an ``lww`` bucket, and `VersionMismatch` while a member runs a release without collections.
+    in an ``lww`` bucket.
     """
 
     def range(

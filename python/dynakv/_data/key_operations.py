@@ -350,7 +350,7 @@ class KeyOperations(BucketMany[V]):
         ----------
         every : float, seconds, or timedelta
             The polling interval while owners cannot notify the client, because they are
-            unreachable, run an earlier release, or have reached their limit on watches.
+            unreachable or have reached their limit on watches.
 
         Examples
         --------

@@ -14,10 +14,8 @@ from dynakv import _core
 from dynakv._common.arguments import Key, check_number, key_bytes
 from dynakv._common.exceptions import (
     ArgumentTypeError,
-    ConfigError,
     DynakvError,
     KeyTooLarge,
-    VersionMismatch,
 )
 from dynakv._common.expiry import PERMANENT, Expiry
 from dynakv._common.item_keys import (
@@ -237,11 +235,7 @@ def may_have_items(connection: Connection, bucket: bytes, timeout: float) -> boo
             if keys or not place:
                 return bool(keys)
     except DynakvError:
-        # Older nodes cannot take part in this scan. A get says whether that was the cause.
-        choices = RequestOptions().read_choices
-        batch = native.get(keyspace, [item_key(b"-", b"-")], choices, timeout, 0, 0)
-        batch.wait()
-        return not isinstance(batch.take_gets()[0], (ConfigError, VersionMismatch))
+        return True
 
 
 def partition_keys(

@@ -404,7 +404,7 @@ class BucketBase(Generic[V]):
                 yield PutResult(key, wrote)
 
     def _warn_near_limit(self, key: bytes, wrote: _core.Wrote) -> None:
-        """Warn from a quarter of the sibling limit on; older nodes report no count."""
+        """Warn from a quarter of the sibling limit on."""
         limit = wrote.sibling_count_max
         threshold = max(limit // 4, 2)
         if wrote.sibling_count >= threshold:

@@ -11,7 +11,6 @@ from dynakv import (
     DynakvError,
     TooManySiblings,
     ValueTooLarge,
-    VersionMismatch,
 )
 from dynakv._admin.snapshots import probe
 from dynakv._backup.elements import largest_element
@@ -26,7 +25,7 @@ __all__ = ["ImportCheck"]
 
 
 def node_limits(client: dynakv.Client) -> dict[str, int]:
-    """Return the lowest of each limit among the nodes that report it; older releases do not."""
+    """Return the lowest of each limit among the nodes that answer."""
     statuses = probe(client._connection.native, client.layout.members)
     counters = [each["counters"] for each in statuses if not isinstance(each, DynakvError)]
     return {
@@ -70,9 +69,9 @@ class ImportCheck:
             raise ConfigError(
                 f"bucket {record.bucket!r} has conflict='lww', so it cannot hold collections"
             )
-        if not self._has_users and not record.collection:
+        if not self._has_users:
             return
-        # Only a node knows this client's rights, and whether all members support collections.
+        # Only a node knows this client's rights.
         # Clearing a key on the condition that it is absent changes nothing in any bucket.
         bucket = self._client.bucket(record.bucket)
         keys = bucket.collection(record.collection) if record.collection else bucket
@@ -81,7 +80,7 @@ class ImportCheck:
         )
         batch.wait()
         (outcome,) = batch.take_writes()
-        if isinstance(outcome, (AuthError, VersionMismatch) if record.collection else AuthError):
+        if isinstance(outcome, AuthError):
             raise outcome
 
     def _check_elements(self, record: Record) -> None:

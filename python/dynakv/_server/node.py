@@ -337,12 +337,7 @@ class Node:
 
     def metrics(self) -> dict[str, int]:
         """Return the node's counters by name."""
-        counters = dict(self._known().status()["counters"])
-        # The name that this counter had in release 8691680.
-        counters["node.connections_closed_slow"] = counters.get(
-            "node.connections_closed_stalled", 0
-        )
-        return counters
+        return dict(self._known().status()["counters"])
 
     def _known(self) -> _core.Node:
         if self._native is None:

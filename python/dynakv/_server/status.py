@@ -51,11 +51,6 @@ class PeerStatus:
         Why the node's requests avoid this connected peer; empty if they do not.
     lag : float
         The age in seconds of the oldest write that the node still has to deliver to this peer.
-
-    Notes
-    -----
-    A seventh positional argument that is not a string is taken as `connected`, which had that
-    position in release 8691680.
     """
 
     name: str
@@ -74,12 +69,6 @@ class PeerStatus:
     disk_free_bytes: int = 0
     symptom: Symptom = ""
     lag: float = 0.0
-
-    def __post_init__(self) -> None:
-        seventh: object = self.zone
-        if not isinstance(seventh, str):
-            object.__setattr__(self, "connected", seventh)
-            object.__setattr__(self, "zone", "")
 
 
 @dataclass(frozen=True)

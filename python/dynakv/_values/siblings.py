@@ -115,11 +115,6 @@ class Sibling(Generic[V_co]):
             _ = self.value  # the codec's functions may not go where this goes
         return None, {name: getattr(self, name) for name in Sibling.__slots__}
 
-    def __setstate__(self, state: tuple[None, dict[str, Any]]) -> None:
-        self._expires_at_ms = NEVER  # older pickles lack it
-        for name, value in state[1].items():
-            setattr(self, name, value)
-
     @property
     def value(self) -> V_co:
         if self._value is NOT_DECODED and self._codec is not None:

@@ -91,7 +91,7 @@ def show(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = F
     with connect(at, timeout) as client:
         try:
             stats = client.admin.bucket_stats(timeout=timeout)
-        except (dynakv.AuthError, dynakv.VersionMismatch) as error:
+        except dynakv.AuthError as error:
             say(f"Only buckets with their own properties are listed: {error}", stderr=True)
             stats = None
         _print(client.layout, as_json=as_json, stats=stats)

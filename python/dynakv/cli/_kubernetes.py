@@ -77,22 +77,16 @@ class KubernetesPlatform(Platform):
         )
 
     def protect_members(self, count: int) -> None:
-        """Let evictions stop one member at a time, whatever the state of the spares.
-
-        A budget with maxUnavailable counts every pod of the StatefulSet. The manifests of release
-        0.3.0 have such a budget, and give no right to it, so it stays as it is.
-        """
+        """Let evictions stop one member at a time, whatever the state of the spares."""
         place = self._name, self._namespace
-        try:
-            spec = _call(self._policy.read_namespaced_pod_disruption_budget, *place).spec
-        except client.ApiException as error:
-            if error.status in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND):
-                return
-            raise
+        budget = _if_found(self._policy.read_namespaced_pod_disruption_budget, *place)
+        if budget is None:
+            return
+        spec = budget.spec
         pods = [f"{self.prefix}{number}" for number in range(count)]
         expressions = spec.selector and spec.selector.match_expressions
         selected = [each.values for each in expressions or ()]
-        if spec.max_unavailable is None and (spec.min_available, selected) != (count - 1, [pods]):
+        if (spec.min_available, selected) != (count - 1, [pods]):
             members = {"key": _POD_NAME_LABEL, "operator": "In", "values": pods}
             selector = {"matchLabels": {"app": self._name}, "matchExpressions": [members]}
             change = {"spec": {"minAvailable": count - 1, "selector": selector}}

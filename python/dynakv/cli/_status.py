@@ -140,7 +140,7 @@ def _print_nodes(nodes: list[dynakv.NodeStatus]) -> None:
 def _others(nodes: list[dynakv.NodeStatus]) -> list[dynakv.PeerStatus]:
     """Return the nodes that are known but own nothing."""
     peers = [peer for node in nodes for peer in node.peers if not peer.in_layout]
-    # Older releases forget the name of a removed node, and report its id instead.
+    # A node that has heard only of a removal reports the ID as the name.
     peers.sort(key=lambda peer: peer.name != peer.id)
     return sorted({peer.id: peer for peer in peers}.values(), key=lambda peer: by_name(peer.name))
 

@@ -13,9 +13,8 @@ namespace {
 
 class HiddenEntries : public ::testing::Test {
  protected:
-  void begin(std::vector<std::uint8_t> wire_versions, bool reaps) {
+  void begin(bool reaps) {
     SimulationOptions options{.node_count = 3, .seed = 1};
-    options.wire_versions = std::move(wire_versions);
     options.protocol.reaping.is_on = reaps;
     options.buckets[Scenario::kCrdt].kind = ObjectKind::crdt;
     simulation.emplace(options);
@@ -47,7 +46,7 @@ class HiddenEntries : public ::testing::Test {
 };
 
 TEST_F(HiddenEntries, AWriteThatHearsFromAllOwnersErasesThemOnceEveryClockAgrees) {
-  begin({}, false);
+  begin(false);
   simulation->run_for(seconds(2));
   write({{StepKind::add_member, "new"}});
   EXPECT_EQ(stored_count(), 3U);
@@ -57,7 +56,7 @@ TEST_F(HiddenEntries, AWriteThatHearsFromAllOwnersErasesThemOnceEveryClockAgrees
 }
 
 TEST_F(HiddenEntries, AWriteWaitsOnlyAMomentForAnOwnerThatHangs) {
-  begin({}, false);
+  begin(false);
   simulation->run_for(seconds(3));
   simulation->pause(owner(2));
   EXPECT_LT(write({{StepKind::add_member, "new"}}), milliseconds(40));
@@ -65,21 +64,11 @@ TEST_F(HiddenEntries, AWriteWaitsOnlyAMomentForAnOwnerThatHangs) {
 }
 
 TEST_F(HiddenEntries, AReapRoundErasesThem) {
-  begin({}, true);
+  begin(true);
   simulation->run_for(milliseconds(100));
   write({{StepKind::add_member, "new"}});
   EXPECT_EQ(stored_count(), 3U);
   simulation->run_for(seconds(60));
-  EXPECT_EQ(stored_count(), 1U);
-}
-
-TEST_F(HiddenEntries, NoneAreKeptWhileAMemberCouldNotReadThem) {
-  std::vector<std::uint8_t> versions(3, kWireVersion);
-  begin({}, false);
-  versions.at(static_cast<std::size_t>(owner(2))) = 12;
-  begin(versions, false);
-  simulation->run_for(milliseconds(100));
-  write({{StepKind::add_member, "new"}});
   EXPECT_EQ(stored_count(), 1U);
 }
 

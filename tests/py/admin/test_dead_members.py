@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import pickle
 import re
 import shlex
 from dataclasses import replace
@@ -254,13 +253,6 @@ def test_a_leave_is_cancelled_openly_or_not_at_all(count, cancels):
     assert planned.cancels_change == cancels
     if not cancels:
         assert all("n0" not in owners for owners in planned.after.other_slot_owners())
-
-
-def test_a_plan_pickled_without_the_field_data_loss_loads(monkeypatch):
-    planned = dynakv.plan(layout_of(4), dead=["n0"])
-    state = planned.__getstate__()[:-1]
-    monkeypatch.setattr(dynakv.Plan, "__getstate__", lambda _: state)
-    assert pickle.loads(pickle.dumps(planned)) == planned
 
 
 @pytest.mark.extended

@@ -54,9 +54,6 @@ class SimPlatform:
     def has_marked_volume(self, number):
         return number in self.marked
 
-    def delete_volume(self, number):
-        pytest.fail(f"the volume of n{number} may hold snapshots")
-
 
 class Scaled:
     def __init__(self, nodes=3, seed=1, **options):

@@ -7,7 +7,6 @@ import json
 
 import dynakv
 import pytest
-from dynakv._admin.bucket_changes import propose
 from dynakv._server.certificates import certify
 
 from tests.batches import outcomes_of
@@ -36,15 +35,6 @@ def test_the_last_admin_cannot_be_removed(guarded, admin):
             remove()
     with connect_as(guarded, "eve") as eve, pytest.raises(dynakv.AuthError):
         eve.get("k")
-
-
-def test_a_node_refuses_to_remove_the_last_admin_for_an_older_client(admin):
-    proposal = propose(admin.layout().with_user(b"client", []))
-    batch = proposal(admin._connection.native, 10.0, 0)
-    batch.wait()
-    with pytest.raises(dynakv.ConfigError, match="last admin"):
-        batch.take_layout()
-    assert list(admin.users()) == ["client"]
 
 
 def test_an_admin_can_leave_after_another_client_has_added_one(guarded):

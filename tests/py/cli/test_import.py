@@ -176,8 +176,8 @@ def test_a_record_names_its_bucket_or_takes_the_option(run_cli, load, kv, key, s
     assert kv.bucket(f"{key}-own")["l"] == b"w"
 
 
-def test_a_value_that_older_nodes_refuse_names_its_line(load, monkeypatch):
-    monkeypatch.setattr(_import_check, "node_limits", lambda _: {})  # they report none
+def test_a_value_that_only_a_node_refuses_names_its_line(load, monkeypatch):
+    monkeypatch.setattr(_import_check, "node_limits", lambda _: {})  # none has answered
     failed = load(f"key,value\nk,v\nlarge,{'x' * (9 << 20)}\n", exits=1)
     assert "line 3, key large: the value has 9437184 bytes" in failed.stderr
     assert "incomplete (1 key written)" in failed.stderr

@@ -42,14 +42,6 @@ def test_a_read_shows_the_expiry(sim):
         assert (other.expires_at, other.ttl) == (None, None)
 
 
-def test_a_sibling_pickled_without_an_expiry_is_permanent():
-    _, state = dynakv.Sibling(b"v").__getstate__()
-    del state["_expires_at_ms"]
-    old = dynakv.Sibling.__new__(dynakv.Sibling)
-    old.__setstate__((None, state))
-    assert (old.value, old.expires_at) == (b"v", None)
-
-
 @pytest.mark.parametrize("bucket", ["default", "lww"])
 def test_updates_keep_the_expiry_exactly_whatever_the_clocks_say(sim, bucket):
     for node in range(3):

@@ -127,14 +127,6 @@ def test_an_eventual_database_follows_the_setting(limit):
         assert client.value("STRLEN", "k") == limit
 
 
-def test_a_strong_key_gets_no_value_that_an_older_member_could_not_serve(older_nodes):
-    older_nodes({"n1"}, wire_version=10)
-    with new_cluster(2, n=2) as cluster, cluster.client(via=0, options=PATIENT) as kv:
-        with pytest.raises(dynakv.ValueTooLarge, match="n1 runs an older release"):
-            kv.bucket("strong").put("k", bytes(4 << 20))
-        kv.bucket("strong").put("k", bytes(3 << 20))
-
-
 def test_a_key_holds_20_mib_of_siblings():
     with new_cluster(1) as cluster, cluster.client(options=PATIENT) as kv:
         for number in range(4):

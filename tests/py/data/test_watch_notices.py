@@ -250,18 +250,6 @@ def test_watches_follow_their_keys_to_a_joined_node(follow, own_cluster, wait_un
     wait_until(lambda: all(each.sees(b"moved") for each in followers.values()))
 
 
-@pytest.mark.parametrize("older", [{"n0", "n1", "n2"}, {"n0"}], ids=["all", "one"])
-def test_older_nodes_are_polled(follow, own_cluster, older_nodes, older, wait_until):
-    older_nodes(older, wire_version=7)
-    cluster = own_cluster(3, storage="memory")
-    reader = cluster.client()
-    follower = follow(reader, "k", every=0.001)
-    wait_until(lambda: requests_of(reader) >= 9 and total(cluster, "watches") == 3 - len(older))
-    cluster.client().put("k", b"1")
-    wait_until(lambda: follower.sees(b"1"))
-    assert reader._connection.native.counters()["disconnects"] == 0
-
-
 def register(client, count):
     """Register watches without the cost of their iterators."""
     for number in range(1, count + 1):

@@ -16,6 +16,12 @@ CHANGED = {
     "command dynakv range: lost --limit=1000",
     "command dynakv scan: lost --limit=1000",
     "command dynakv up: lost --resp-consistency='eventual'",
+    "counters Node.metrics: lost node.connections_closed_slow",
+    "dynakv.ClockSkewError: removed",
+    *(
+        f"dynakv.ClockSkewError.{name}: removed"
+        for name in ("code", "in_doubt", "message", "node_errors", "retryable")
+    ),
     "dynakv.DataLossWarning: removed",
     "dynakv.DiskSpaceWarning: removed",
     "dynakv.NodeConfig: lost r=2",

@@ -215,7 +215,7 @@ def test_a_server_side_apply_upgrades_the_manifests_of_0_3_0(machines, tmp_path,
     if old.returncode:
         pytest.skip("not permitted in a clone without that release")
     (tmp_path / "old.yaml").write_bytes(old.stdout)
-    step = re.search(r"`kubectl (patch .*?)`", (ROOT / "docs/operations/upgrades.md").read_text())
+    step = re.search(r"`kubectl (patch .*?)`", (ROOT / "CHANGELOG.md").read_text())
     first = machines.port("control plane")
     with ExitStack() as stack:
         plane = ControlPlane(stack, machines.directory, range(first, first + 3), machines.wait)

@@ -1,6 +1,5 @@
 """The stores and snapshots of nodes that are removed, by an operator or the scaling controller."""
 
-import shutil
 import threading
 from contextlib import ExitStack
 from unittest import mock
@@ -26,8 +25,6 @@ def kept_stores(directory):
 
 
 class Processes:
-    """A platform of release 0.3.0: its delete_volume would remove the snapshots, too."""
-
     prefix = "n"
 
     def __init__(self, machines):
@@ -51,10 +48,6 @@ class Processes:
 
     def has_marked_volume(self, number):
         return number in self.marked
-
-    def delete_volume(self, number):
-        shutil.rmtree(self.machines.directory / f"n{number}")
-        self.marked.discard(number)
 
 
 class Scaled:

@@ -111,54 +111,6 @@ Result<std::optional<Message>> read_body(const BodyHead& head, BytesView body) {
   return result;
 }
 
-template <typename Records>
-bool has_items(const Records& records) {
-  return std::ranges::any_of(records, [](const auto& one) { return is_item_keyspace(one.bucket); });
-}
-
-std::uint8_t first_version_of_write(const WriteRequest& write) {
-  constexpr std::uint8_t kOperateSince = 7;
-  constexpr std::uint8_t kExecuteSince = 9;
-  if (write.is_strong || write.runs_scripts || needs_strong_bucket(write.kind)) {
-    return kStrongBucketsSince;
-  }
-  if (write.kind == WriteKind::execute) return kExecuteSince;
-  return write.kind == WriteKind::operate ? kOperateSince : kWireVersionOldestReleased;
-}
-
-/// An older release would take an item for a plain key and place it in the wrong slot.
-template <typename M>
-bool needs_collections(const M& message) {
-  if constexpr (requires { message.head.bucket; }) {
-    return is_item_keyspace(message.head.bucket);
-  } else if constexpr (requires { message.envelope; }) {
-    return is_item_keyspace(message.envelope.bucket);
-  } else if constexpr (requires { message.bucket; }) {
-    return is_item_keyspace(message.bucket);
-  } else if constexpr (std::is_same_v<M, MultiGet>) {
-    return needs_collections(message.terms);
-  } else if constexpr (std::is_same_v<M, ScanRequest>) {
-    return is_item_keyspace(message.question.bucket);
-  } else if constexpr (std::is_same_v<M, ReplicaScan>) {
-    // An older owner rightly lists an item keyspace as empty, if it can decode the name.
-    return message.question.bucket.size() > kBucketNameBytesMax;
-  } else if constexpr (std::is_same_v<M, RecoveryPage>) {
-    return has_items(message.records) || is_item_keyspace(message.next.bucket);
-  } else if constexpr (std::is_same_v<M, LeafPage>) {
-    return has_items(message.records);
-  } else if constexpr (std::is_same_v<M, ReapRequest>) {
-    return has_items(message.items);
-  } else if constexpr (std::is_same_v<M, RangeReply>) {
-    return has_items(message.objects);
-  } else if constexpr (std::is_same_v<M, RangeRequest>) {
-    return !message.from.empty();
-  } else if constexpr (std::is_same_v<M, LeafRequest>) {
-    return !message.part.first.empty();
-  } else {
-    return false;
-  }
-}
-
 }  // namespace
 
 /// REQUIRES: bytes.size() >= kFrameHeaderBytes.
@@ -169,7 +121,11 @@ Result<FrameReader::Header> FrameReader::read_header(BytesView bytes, Sender sen
     return fail(ErrorCode::protocol, "the peer does not speak the DynaKV protocol");
   }
   const auto version = read_number<std::uint8_t>(at + 4);
-  if (version < kWireVersionOldest || version > kWireVersion) {
+  const auto type = read_number<std::uint8_t>(at + 5);
+  const MessageRow* row = find_message(type);
+  const bool is_handshake =
+      version == kHandshakeFrameVersion && row != nullptr && row->may_come_from(Sender::stranger);
+  if (!is_handshake && (version < kWireVersionOldest || version > kWireVersion)) {
     return fail(ErrorCode::version_mismatch,
                 "the peer uses protocol version " + std::to_string(version) +
                     ", but this release supports " + std::to_string(kWireVersionOldest) + " to " +
@@ -177,8 +133,7 @@ Result<FrameReader::Header> FrameReader::read_header(BytesView bytes, Sender sen
   }
   Header header;
   header.version = version;
-  header.type = read_number<std::uint8_t>(at + 5);
-  const MessageRow* row = find_message(header.type);
+  header.type = type;
   if (row == nullptr) {
     return fail(ErrorCode::protocol, "unknown message type " + std::to_string(header.type));
   }
@@ -220,8 +175,8 @@ Status FrameReader::add_part(const Header& header, BytesView body) {
   if (parts_.empty()) {
     parts_type_ = header.type;
     parts_id_ = header.id;
-    has_small_parts_ = header.flags == kPart && body.size() == kSmallPartBytes &&
-                       header.version >= kSmallPartsSince && sender_ != Sender::client;
+    has_small_parts_ =
+        header.flags == kPart && body.size() == kSmallPartBytes && sender_ != Sender::client;
   } else if (header.type != parts_type_ || header.id != parts_id_) {
     return fail(ErrorCode::protocol, "parts of two messages are interleaved");
   }
@@ -241,14 +196,6 @@ Status FrameReader::add_part(const Header& header, BytesView body) {
   }
   parts_.append(body);
   return {};
-}
-
-std::uint8_t first_version_of(const Body& body) {
-  const auto* write = get_if<WriteRequest>(&body);
-  const std::uint8_t first = write != nullptr ? first_version_of_write(*write) : row_of(body).since;
-  if (first >= kCollectionsSince) return first;
-  const auto names_item = [](const auto& message) { return needs_collections(message); };
-  return visit_message(names_item, body) ? kCollectionsSince : first;
 }
 
 bool encode_message(const Message& message, Bytes& out, std::size_t bytes_max,

@@ -3,7 +3,7 @@
 //   frame   := header body
 //   header  := magic:u32 version:u8 type:u8 flags:u16 id:u64 length:u32 crc:u32     (24 bytes)
 //   magic   := 'D' 'K' 'V' '1'
-//   version := kWireVersionOldest to kWireVersion
+//   version := kWireVersionOldest to kWireVersion; for Hello and Refusal, kHandshakeFrameVersion
 //   type    := the number of the message (protocol/messages/message_table.h)
 //   flags   := 0: a whole message | 1: a part, more follow | 2: the last part
 //   id      := Message::id
@@ -39,8 +39,6 @@
 
 namespace dynakv {
 
-/// The first version that has this message. Who speaks an older one cannot be sent it.
-std::uint8_t first_version_of(const Body& body);
 /// A whole message is no longer than this; anything longer consists of parts, each of
 /// kPartFrameBytes but the last.
 inline constexpr std::size_t kFrameBytesMax = kFrameHeaderBytes + kFrameBodyBytesMax;
@@ -53,9 +51,8 @@ inline constexpr std::size_t kPartFrameBytes = kFrameHeaderBytes + kPartBytes;
                                   std::size_t bytes_max = kMessageBytesMax,
                                   std::uint8_t version = kWireVersion);
 
-inline constexpr std::uint8_t kSmallPartsSince = 12;
 /// The same message in parts of kSmallPartBytes, which only nodes may send to each other.
-/// REQUIRES: `frames` are those of one message, of version kSmallPartsSince or later.
+/// REQUIRES: `frames` are those of one message.
 Bytes in_small_parts(BytesView frames);
 
 /// Takes a connection's bytes as they arrive, however they are split, and gives its messages.

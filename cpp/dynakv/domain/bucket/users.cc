@@ -107,23 +107,6 @@ bool has_passwords(const Users& users) {
                      [](const auto& entry) { return !entry.second.password_digest.empty(); });
 }
 
-bool has_script_grants(const Users& users) {
-  return std::ranges::any_of(users, [](const auto& entry) {
-    return std::ranges::count(entry.second.grants, Right::script, &Grant::right) != 0;
-  });
-}
-
-void lower_script_grants(Users& users) {
-  for (auto& [name, user] : users) {
-    std::vector<Grant>& grants = user.grants;
-    for (Grant& grant : grants) {
-      if (grant.right == Right::script) grant.right = Right::write;
-    }
-    std::sort(grants.begin(), grants.end());
-    grants.erase(std::unique(grants.begin(), grants.end()), grants.end());
-  }
-}
-
 void write_users(const Users& users, ByteWriter& out) {
   out.varint(users.size());
   for (const auto& [name, user] : users) {

@@ -67,9 +67,6 @@ bool may(const Users& users, const Bytes& user, Right right, BytesView bucket);
 Status validate(const Users& users);
 
 bool has_passwords(const Users& users);
-bool has_script_grants(const Users& users);
-/// Turns each grant of `script` into one of `write`, for a reader that does not know that right.
-void lower_script_grants(Users& users);
 
 /// users     := count:varint (name:string count:varint (right:u8 buckets:string)*)* passwords?
 /// passwords := digest:string*                     one for each user; empty: none

@@ -377,9 +377,9 @@ Hash128 digest_of(const Layout& layout) { return hash128(encode(layout, false));
 
 Hash128 link_of(const Layout& layout) {
   if (layout.clears.empty()) return digest_of(layout);
-  Layout older = layout;
-  older.clears = {};
-  return digest_of(older);
+  Layout bare = layout;
+  bare.clears = {};
+  return digest_of(bare);
 }
 
 bool have_same_digest(const Layout& a, const Layout& b) {
@@ -397,19 +397,6 @@ bool have_same_digest(const Layout& a, const Layout& b) {
 Bytes encode_layout(const Layout& layout) { return encode(layout, true); }
 
 bool has_users(BytesView encoded_layout) { return has_flag(encoded_layout, kLayoutHasUsers); }
-
-bool has_passwords(BytesView encoded_layout) {
-  return has_flag(encoded_layout, kLayoutHasPasswords);
-}
-
-bool has_clears(BytesView encoded_layout) { return has_flag(encoded_layout, kLayoutHasClears); }
-
-Bytes without_clears(BytesView encoded_layout) {
-  auto layout = decode_layout(encoded_layout);
-  if (!layout) return Bytes(encoded_layout);
-  layout->clears = {};
-  return encode_layout(*layout);
-}
 
 Result<Layout> decode_layout(BytesView bytes) {
   ByteReader in(bytes);
@@ -446,8 +433,8 @@ Result<Layout> decode_layout(BytesView bytes) {
   }
   if (format >= kLayoutFormatOwned) layout.assignment = read_assignment(layout, in);
   if (format >= kLayoutFormatMoved) layout.move = read_move(layout, in);
-  if (has_users(bytes)) layout.users = read_users(has_passwords(bytes), in);
-  if (has_clears(bytes)) layout.clears = read_clears(layout.version, in);
+  if (has_users(bytes)) layout.users = read_users(has_flag(bytes, kLayoutHasPasswords), in);
+  if (has_flag(bytes, kLayoutHasClears)) layout.clears = read_clears(layout.version, in);
   if (flags != flags_of(layout)) in.refuse();
   const bool has_its_format =
       format == kLayoutFormatOldest ? to_number(layout.version) <= 1 : format == format_of(layout);

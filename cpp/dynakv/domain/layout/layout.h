@@ -176,8 +176,7 @@ Result<Layout> first_layout(std::vector<Member> members, BucketProperties defaul
 
 /// Covers all but the addresses, which say nothing about the data.
 Hash128 digest_of(const Layout& layout);
-/// The digest without `clears`. Older clients never see those, and must still be able to name the
-/// parent of a layout that they propose.
+/// The digest without `clears`, by which a layout names its parent. Stored layouts depend on that.
 Hash128 link_of(const Layout& layout);
 /// Their digests are the same. Comparing them costs less than a digest.
 bool have_same_digest(const Layout& a, const Layout& b);
@@ -204,14 +203,8 @@ bool have_same_digest(const Layout& a, const Layout& b);
 ///               (single_partition:u8 loss_accepted_at:u32)?       if the kind is strong
 /// string     := length:varint byte*
 Bytes encode_layout(const Layout& layout);
-/// Whether there are users in it, and whether any has a password: releases from before them cannot
-/// read such a layout.
+/// Whether there are users in it.
 bool has_users(BytesView encoded_layout);
-bool has_passwords(BytesView encoded_layout);
-/// The same for Layout::clears.
-bool has_clears(BytesView encoded_layout);
-/// The layout as older clients can read it. Malformed input is returned unchanged.
-Bytes without_clears(BytesView encoded_layout);
 /// Errors: corruption.
 Result<Layout> decode_layout(BytesView bytes);
 

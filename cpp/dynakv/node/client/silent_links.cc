@@ -31,10 +31,9 @@ void SilentLinks::advance(Instant now) {
 }
 
 void SilentLinks::go_on(Instant now, const NodeId& node, Silence& silence) {
-  // An older node is silent while a large request reaches it.
-  const bool can_judge = links_.is_up(node) && links_.peers().version_with(node) >= kHealthSince;
-  if (!can_judge || silence.stage >= Stage::answered) {
-    const bool is_dead = can_judge && silence.stage == Stage::answered;
+  const bool is_up = links_.is_up(node);
+  if (!is_up || silence.stage >= Stage::answered) {
+    const bool is_dead = is_up && silence.stage == Stage::answered;
     silence.stage = Stage::none;
     return links_.end_spare(node, is_dead);
   }

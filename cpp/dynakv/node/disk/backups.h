@@ -5,7 +5,7 @@
 // (NodeOptions::accept_backup), and StoredCopies reads it.
 //
 // A request whose name is ".completed-SECONDS" makes no backup. It reports that a cluster backup
-// which began that many seconds ago is complete (LastBackup). Older nodes refuse such a name.
+// which began that many seconds ago is complete (LastBackup).
 //
 // Threads: all calls belong to one thread; the work is done on another.
 #pragma once

@@ -183,7 +183,6 @@ void DataService::begin_turn(Now now, const NodeCore& core) {
     session_.handle_peer_up(now, core.hello_for({}), out_);
     session_.set_local(node_);
   }
-  session_.set_older_member(core.has_member_before(kNumberedAttemptsSince));
   // Before the session retries them under the new layout.
   if (layout() != nullptr && checked_layout_ != layout()->version) {
     checked_layout_ = layout()->version;

@@ -4,8 +4,6 @@
 
 #include "dynakv/adapters/openssl/openssl_tls.h"
 #include "dynakv/node/net/node_certificate.h"
-#include "dynakv/node/net/older_peers.h"
-#include "dynakv/protocol/messages/membership/layout_messages.h"
 
 namespace dynakv {
 
@@ -39,21 +37,7 @@ void AccessControl::follow_users(const Layout* layout) {
   tls_->require_proof(!has_passwords(layout->users));
 }
 
-Status AccessControl::authorize(const Layout* layout, const ClientProof& proof, const Body& body,
-                                const Links& links) {
-  if (const auto* change = get_if<LayoutChange>(&body)) {
-    // Once the layout has clears, older nodes are refused at the handshake.
-    const bool is_first_clear =
-        has_clears(change->layout) && layout != nullptr && layout->clears.empty();
-    if (is_first_clear && links.peers().lowest_version_seen() < kClearsSince) {
-      return fail(ErrorCode::invalid_argument,
-                  "some nodes run an older release that cannot drop or clear buckets; upgrade "
-                  "them first");
-    }
-    if (layout != nullptr) {
-      if (Status known = check_members_support(*change, *layout, links); !known) return known;
-    }
-  }
+Status AccessControl::authorize(const Layout* layout, const ClientProof& proof, const Body& body) {
   Status allowed = check_right(layout, proof, body);
   if (!allowed) ++requests_denied_;
   return allowed;

@@ -33,10 +33,8 @@ class AccessControl {
   /// Call when the layout may have changed. Once users have passwords, clients may connect without
   /// a certificate. `layout` may be null.
   void follow_users(const Layout* layout);
-  /// Whether the client may send this request. Errors: those of check_right(), and invalid_argument
-  /// for a layout that a node connected through `links` could not read.
-  Status authorize(const Layout* layout, const ClientProof& proof, const Body& body,
-                   const Links& links);
+  /// Whether the client may send this request. Errors: those of check_right().
+  Status authorize(const Layout* layout, const ClientProof& proof, const Body& body);
   std::uint64_t requests_denied() const { return requests_denied_; }
 
  private:

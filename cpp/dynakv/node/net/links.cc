@@ -10,13 +10,9 @@
 #include "dynakv/protocol/messages/client/error_reply.h"
 #include "dynakv/protocol/messages/client/get_request.h"
 #include "dynakv/protocol/messages/membership/health_messages.h"
-#include "dynakv/protocol/messages/replication/strong_messages.h"
 
 namespace dynakv {
 namespace {
-
-/// An older node replies on a client's newest link, even if that is unused.
-constexpr std::uint8_t kRepliesOnUsedLinkSince = 12;
 
 bool answers_probe(const Body& body) {
   return holds_alternative<StatusReply>(body) || holds_alternative<ClockReading>(body);
@@ -43,7 +39,7 @@ void Links::set_filters(StreamFilters& filters) {
                   "this node requires TLS; connect with tls=DIRECTORY or --tls (`dynakv certs "
                   "client` creates the directory)"};
   (void)encode_message({RequestId{}, Refusal{why, {}}}, refusal, kMessageBytesMax,
-                       kWireVersionOldest);
+                       kHandshakeFrameVersion);
   transport_.set_filters(filters, std::move(refusal));
 }
 
@@ -179,7 +175,8 @@ void Links::send_hello(Link& link) {
   padding.standing = decode_padding(hello.padding).standing;
   handler_.complete_padding(padding, link.is_client);
   hello.padding = encode_padding(padding);
-  (void)encode_message({RequestId{}, std::move(hello)}, *out, kMessageBytesMax, kWireVersionOldest);
+  (void)encode_message({RequestId{}, std::move(hello)}, *out, kMessageBytesMax,
+                       kHandshakeFrameVersion);
 }
 
 void Links::handle_bytes(ConnectionId connection, BytesView bytes) {
@@ -270,9 +267,7 @@ void Links::handle_filter_failed(ConnectionId connection, const std::string& add
 
 bool Links::is_allowed(const Link& link, const Message& message) {
   if (!link.is_client) return true;
-  Status allowed = handler_.check_client(link.proof, message.body);
-  if (allowed && link.is_older)
-    allowed = handler_.check_older_request(message.body, peers_.version_with(link.peer()));
+  const Status allowed = handler_.check_client(link.proof, message.body);
   if (allowed) return true;
   const auto deny = [&](RequestId id) {
     turns_.note_reply(handler_.link_now().steady, link.connection, id);
@@ -294,6 +289,12 @@ bool Links::handle_message(Link& link, Message&& message) {
   const auto* hello = get_if<Hello>(&message.body);
   if (faults_.loses_received(hello != nullptr ? hello->sender : link.peer())) return true;
   if (hello != nullptr) {
+    // Without a claim, which could make the refused node change its identity or leave.
+    if (const Status release = check_release(*hello); !release) {
+      ++counters_.handshakes_refused;
+      refuse(link, {release.error(), {}});
+      return false;
+    }
     const std::size_t missing_count = target_count_ - std::min(target_count_, up_count_);
     auto proof = admission_.check_hello(link.connection, *hello, missing_count);
     if (!proof) {
@@ -344,7 +345,6 @@ bool Links::handle_message(Link& link, Message&& message) {
 
 bool Links::is_redundant(const Hello& hello) const {
   return peers_.is_up(hello.sender) &&
-         peers_.version_with(hello.sender) >= kRepliesOnUsedLinkSince &&
          handler_.greeter().hello_for(hello.sender).role == Role::client;
 }
 
@@ -356,9 +356,7 @@ void Links::handle_ready(Link& link, const Hello& hello) {
     admission_.add_client();
     handler_.handle_client_up(link.peer(), link.proof);
   }
-  peers_[link.peer()].wire_version =
-      std::max(decode_padding(hello.padding).wire_version, kWireVersionOldest);
-  link.is_older = peers_[link.peer()].wire_version < kStrongBucketsSince;
+  peers_[link.peer()].wire_version = decode_padding(hello.padding).wire_version;
   handshakes_.cancel(link.connection);
   transport_.set_authenticated(link.connection, true);
   if (link.handshake.is_dialled()) {
@@ -420,7 +418,8 @@ void Links::refuse(Link& link, Refusal refusal) {
   const std::string reason = "refused locally: " + refusal.error.message;
   report_failure(link, transport_.remote_address(connection), printable(reason, 1024));
   Bytes frame;
-  bool fits = encode_message({RequestId{}, refusal}, frame, kMessageBytesMax, kWireVersionOldest);
+  bool fits =
+      encode_message({RequestId{}, refusal}, frame, kMessageBytesMax, kHandshakeFrameVersion);
   // A stranger gets no more bytes than it sent, or it could aim our answers at others. Rather a
   // part of the reason than none.
   if (fits && !link.handshake.is_ready() && frame.size() > link.bytes_received) {
@@ -429,9 +428,10 @@ void Links::refuse(Link& link, Refusal refusal) {
     fits = excess < text.size();
     if (fits) text.resize(std::min(text.size(), kErrorTextBytesMax) - excess);
     frame.clear();
-    fits = fits &&
-           encode_message({RequestId{}, refusal}, frame, kMessageBytesMax, kWireVersionOldest) &&
-           frame.size() <= link.bytes_received;
+    fits =
+        fits &&
+        encode_message({RequestId{}, refusal}, frame, kMessageBytesMax, kHandshakeFrameVersion) &&
+        frame.size() <= link.bytes_received;
   }
   Bytes* out = transport_.output(connection);
   if (fits && out != nullptr) out->append(frame);
@@ -529,11 +529,6 @@ const ClientProof* Links::proof_of(const NodeId& client) const {
   return link != links_.end() && link->second->is_client ? &link->second->proof : nullptr;
 }
 
-bool Links::is_older_client(const NodeId& peer) const {
-  const auto link = links_.find(to_number(peers_.outgoing(peer)));
-  return link != links_.end() && link->second->is_client && link->second->is_older;
-}
-
 bool Links::send(std::span<const NodeId> to, const Message& message) {
   if (turns_.is_in_use() && to.size() == 1 && !answers_probe(message.body) &&
       proof_of(to.front()) != nullptr) {
@@ -558,7 +553,7 @@ bool Links::send(std::span<const NodeId> to, const Message& message) {
   frame_.reserve(bytes + bytes / 1024);
   if (!encode_message(message, frame_, message_bytes_max_, version)) return false;
   std::shared_ptr<const Bytes> small_parts;
-  if (is_distant_bulk && version >= kSmallPartsSince) {
+  if (is_distant_bulk) {
     small_parts = std::make_shared<const Bytes>(in_small_parts(frame_));
   }
   std::shared_ptr<const Bytes> in_parts;

@@ -53,7 +53,7 @@ struct LinksOptions {
   Duration handshake_timeout = seconds(5);
   /// Largest message that the other sides take.
   std::size_t message_bytes_max = kMessageBytesMax;
-  /// Less than kWireVersion: this side behaves like an older release.
+  /// kWireVersionOldest: this side speaks as the previous release does.
   std::uint8_t wire_version = kWireVersion;
   /// Of a client: what it says to the nodes. REQUIRES: filters that encrypt.
   Login login;
@@ -92,8 +92,6 @@ class LinksHandler : public LoginHandler {
   virtual void handle_peer_message(const NodeId& from, Message&& message) = 0;
   /// Whether the client who has shown this may send this. It is told the error.
   virtual Status check_client(const ClientProof&, const Body&) { return {}; }
-  /// Called in addition if the client is of an older release (node/net/older_peers.h).
-  virtual Status check_older_request(const Body&, std::uint8_t /*wire_version*/) { return {}; }
   /// Whether more may be kept of what clients send.
   virtual bool has_room() { return true; }
   /// A client's message was not kept, because there was no room.
@@ -162,8 +160,6 @@ class Links final : private TransportHandler {
   std::string address_of(const NodeId& client) const {
     return transport_.remote_address(peers_.outgoing(client));
   }
-  /// Whether the peer is a client of a release that lacks some kind of bucket.
-  bool is_older_client(const NodeId& peer) const;
   /// Where to append frames for this peer; nullptr when it is not connected. One frame at a time,
   /// because each may meet a fault of its own.
   Bytes* output(const NodeId& peer);
@@ -206,8 +202,6 @@ class Links final : private TransportHandler {
     bool is_client = false;
     /// A client's, which has carried only the Hellos so far.
     bool is_unused = false;
-    /// Its release has no `crdt` buckets.
-    bool is_older = false;
     /// Of a client behind TLS.
     ClientProof proof;
     /// Its part of all unfinished messages.

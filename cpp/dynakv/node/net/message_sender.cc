@@ -2,15 +2,12 @@
 
 #include <algorithm>
 
-#include "dynakv/node/net/older_peers.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
-#include "dynakv/protocol/messages/replication/write_batch.h"
 #include "dynakv/protocol/routing/request_error.h"
 
 namespace dynakv {
 
 bool MessageSender::send(Send& effect) {
-  if (send_singly(effect)) return false;
   const auto unsent = std::remove_if(effect.to.begin(), effect.to.end(), [&](const NodeId& to) {
     return is_unknown_to(to, effect.message) || finds_no_room(to, effect.message);
   });
@@ -22,19 +19,6 @@ bool MessageSender::send(Send& effect) {
   if (links_.send(effect.to, effect.message)) return true;
   answer_too_large(effect);
   return false;
-}
-
-bool MessageSender::send_singly(const Send& effect) {
-  const auto* batch = get_if<ReplicaMultiPut>(&effect.message.body);
-  const auto knows = [&](const NodeId& to) {
-    return links_.peers().knows(to, effect.message.body);
-  };
-  if (batch == nullptr || std::ranges::all_of(effect.to, knows)) return false;
-  for (Message& put : split_batch(*batch)) {
-    Send single(ShortList<NodeId>(effect.to), put.id, std::move(put.body));
-    resend_(single);
-  }
-  return true;
 }
 
 bool MessageSender::is_unknown_to(const NodeId& to, const Message& message) {
@@ -53,13 +37,8 @@ bool MessageSender::finds_no_room(const NodeId& to, const Message& message) {
   return true;
 }
 
-void MessageSender::adapt_layout(LayoutReply& reply, const NodeId& to) const {
-  if (links_.is_older_client(to)) disguise_newer_buckets(reply, links_.peers().version_with(to));
-  // Never for an older node: it would adopt the layout and keep the data of cleared buckets.
-  if (has_clears(reply.layout) && links_.peers().is_client_before(kClearsSince, to)) {
-    reply.layout = without_clears(reply.layout);
-  }
-}
+// The previous release decodes every part of a layout.
+void MessageSender::adapt_layout(LayoutReply&, const NodeId&) const {}
 
 void MessageSender::answer_too_large(Send& effect) {
   ++too_large_count_;

@@ -38,11 +38,11 @@ class MessageSender {
   std::uint64_t too_large_count() const { return too_large_count_; }
 
  private:
-  /// True if a batch of writes went as single ones, for a receiver that knows no batches.
-  bool send_singly(const Send& effect);
   bool is_unknown_to(const NodeId& to, const Message& message);
   /// True when too much waits for this node already.
   bool finds_no_room(const NodeId& to, const Message& message);
+  /// Removes what a client of the previous release could not decode, so that it keeps working.
+  /// A node always gets the whole layout.
   void adapt_layout(LayoutReply& reply, const NodeId& to) const;
   void answer_too_large(Send& effect);
 

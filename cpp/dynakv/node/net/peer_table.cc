@@ -68,18 +68,4 @@ std::uint8_t PeerTable::version_with(const NodeId& id) const {
   return peer == nullptr ? own_version_ : std::min(peer->wire_version, own_version_);
 }
 
-bool PeerTable::is_client_before(std::uint8_t version, const NodeId& id) const {
-  const Peer* peer = find(id);
-  return peer != nullptr && peer->is_client && peer->wire_version < version;
-}
-
-std::uint8_t PeerTable::lowest_version_seen() const {
-  std::uint8_t lowest = own_version_;
-  for (const auto& [id, peer] : peers_) {
-    if (!peer.up && (peer.is_client || peer.wire_version == kWireVersionOldest)) continue;
-    lowest = std::min(lowest, peer.wire_version);
-  }
-  return lowest;
-}
-
 }  // namespace dynakv

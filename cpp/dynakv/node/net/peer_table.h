@@ -58,14 +58,11 @@ class PeerTable {
   std::uint8_t own_version() const { return own_version_; }
   /// The version of the protocol that is spoken with the peer.
   std::uint8_t version_with(const NodeId& id) const;
-  /// False: the peer runs an older release, which has no such message.
+  /// False: the peer runs the previous release, which has no such message.
   bool knows(const NodeId& id, const Body& body) const {
-    const std::uint8_t first = first_version_of(body);
-    return first == kWireVersionOldestReleased || first <= version_with(id);
+    const std::uint8_t first = row_of(body).since;
+    return first == kWireVersionOldest || first <= version_with(id);
   }
-  bool is_client_before(std::uint8_t version, const NodeId& id) const;
-  /// The lowest that any connected peer speaks, or a node that has said its version before.
-  std::uint8_t lowest_version_seen() const;
 
  private:
   const std::uint8_t own_version_;

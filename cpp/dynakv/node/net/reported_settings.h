@@ -20,7 +20,7 @@ NodeSettings settings_for_clients(const NodeOptions& options);
 
 /// Those, followed by the configured zone and capacity.
 NodeSettings reported_settings(const NodeOptions& options);
-/// The same for the sender of a Hello. Release 0.2.0 and earlier ones report only the last two.
+/// The same for the sender of a Hello.
 NodeSettings reported_settings(const Hello& hello);
 
 /// A warning for each shared setting that has another value on the sender of the Hello.

@@ -10,7 +10,6 @@
 #include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/base/spare_blocks.h"
 #include "dynakv/node/disk/discardable_store.h"
-#include "dynakv/node/net/older_peers.h"
 #include "dynakv/node/net/reported_settings.h"
 #include "dynakv/node/observe/activity_report.h"
 #include "dynakv/node/observe/slow_requests.h"
@@ -285,15 +284,7 @@ void NodeLoop::advance_service() {
   while (takes_local_requests() && runner_->step_bytes() <= options_.unsynced_bytes_max) {
     auto request = service_->take_request();
     if (!request) return;
-    const auto* change = get_if<LayoutChange>(&request->body);
-    const Status known = change != nullptr && core().layout() != nullptr
-                             ? check_members_support(*change, *core().layout(), links_)
-                             : Status();
-    if (known) {
-      handle_peer_message(service_->id(), std::move(*request));
-    } else {
-      service_->receive({request->id, refused(known.error())});
-    }
+    handle_peer_message(service_->id(), std::move(*request));
     if (system_now().steady >= end) return;
   }
 }
@@ -415,11 +406,6 @@ void NodeLoop::form_cluster(const FirstCluster& first, std::function<void(const 
   runner_->form_cluster(link_now(), first, std::move(done));
 }
 
-Status NodeLoop::check_older_request(const Body& body, std::uint8_t wire_version) {
-  const Layout* layout = core().layout();
-  return layout == nullptr ? Status() : check_older_client(body, *layout, wire_version);
-}
-
 void NodeLoop::handle_peer_up(const Hello& hello) {
   // While a cluster forms, this is how its members' ids become known.
   peers_changed_ = true;
@@ -488,7 +474,7 @@ ShortList<NodeId> NodeLoop::callable_peers() const {
   if (core().layout() == nullptr) return peers;
   // Also those that have not joined yet, because they have clients too.
   for (const auto& [id, state] : core().membership().states()) {
-    if (links_.is_up(id) && links_.peers().version_with(id) >= kPeerCallsSince) peers.push_back(id);
+    if (links_.is_up(id)) peers.push_back(id);
   }
   return peers;
 }

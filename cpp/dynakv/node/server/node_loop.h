@@ -91,9 +91,8 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
     return check_proof(core().layout(), proof);
   }
   Status check_client(const ClientProof& proof, const Body& body) override {
-    return access_.authorize(core().layout(), proof, body, links_);
+    return access_.authorize(core().layout(), proof, body);
   }
-  Status check_older_request(const Body& body, std::uint8_t wire_version) override;
   bool has_room() override { return backpressure_.has_capacity(*runner_); }
   void handle_message_skipped(const NodeId& from, RequestId id) override;
   void handle_unreachable(const std::string& address, const std::string& reason) override {

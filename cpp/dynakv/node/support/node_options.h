@@ -140,7 +140,7 @@ struct NodeOptions {
   /// hints. Longer than the hint timeout, so that others can keep them.
   Duration drain_timeout = seconds(1);
 
-  /// Less than kWireVersion: the node speaks with others as an older release does. For tests of
+  /// kWireVersionOldest: the node speaks with others as the previous release does. For tests of
   /// upgrades.
   std::uint8_t wire_version = kWireVersion;
   /// The node obeys set_link_faults() and pause(): for tests, never for data that matters.

@@ -5,7 +5,6 @@
 #include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/membership/health_messages.h"
 #include "dynakv/protocol/messages/membership/hello_messages.h"
-#include "dynakv/protocol/messages/membership/hello_padding.h"
 
 namespace dynakv {
 namespace {
@@ -27,9 +26,7 @@ constexpr Duration kLocalTimePerKib = microseconds(10);
 
 }  // namespace
 
-void AttemptDeadlines::handle_peer_up(const Hello& hello) {
-  if (decode_padding(hello.padding).wire_version >= kHealthSince) nodes_[hello.sender] = {};
-}
+void AttemptDeadlines::handle_peer_up(const Hello& hello) { nodes_[hello.sender] = {}; }
 
 void AttemptDeadlines::set_local(const NodeId& node) {
   nodes_[node] = {.time_per_kib = kLocalTimePerKib, .is_local = true};

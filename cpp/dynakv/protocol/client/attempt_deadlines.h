@@ -41,7 +41,7 @@ class AttemptDeadlines {
   const PeerClocks& clocks() const { return clocks_; }
 
  private:
-  /// Nodes of older releases have no entry, and writes do not move away from them.
+  /// A connected node.
   struct Node {
     /// When the last reading of its clock arrived, and when the next one is requested.
     std::optional<Instant> read_at;

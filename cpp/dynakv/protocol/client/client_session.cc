@@ -247,8 +247,6 @@ void ClientSession::handle_notice(Now now, const NodeId& from, const Body& body)
     attempts_.note_report(now.steady, from, *report);
     if (operations_.empty() || health_.is_sick(from)) return;
     for (const NodeId& node : report->unresponsive) health_.doubt(now.steady, node);
-  } else if (holds_alternative<StatusReply>(body)) {
-    health_.note_status(now.steady, from);
   } else if (holds_alternative<TransferNotice>(body)) {
     layouts_.note_transfer(now.steady, from);
     health_.note_reply(now.steady, from);
@@ -397,9 +395,7 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
   if (const auto* write = std::get_if<WriteOperation>(&pending.what);
       write != nullptr && !may_wait) {
     if (!pending.maybe_applied) {
-      pending.is_numbered = !pending.is_strong && write->kind != WriteKind::merge &&
-                            !has_older_member_ &&
-                            view_.member_before(kNumberedAttemptsSince).is_nil();
+      pending.is_numbered = !pending.is_strong && write->kind != WriteKind::merge;
     }
     if (last_layout != LayoutVersion{} &&
         sessions_.is_outdated({pending.hashes.bucket_hash, last_layout})) {

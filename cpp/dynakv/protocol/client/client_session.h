@@ -112,8 +112,6 @@ class ClientSession final : public Greeter {
   void handle_peer_up(Now now, const Hello& hello, Outbox& out);
   /// That node runs in this process.
   void set_local(const NodeId& node) { attempts_.set_local(node); }
-  /// Whether that node knows a member which cannot tell the attempts of a write apart.
-  void set_older_member(bool exists) { has_older_member_ = exists; }
   void handle_peer_down(Now now, const NodeId& node, Outbox& out);
   /// As expect() above, for messages that will be handled next.
   void expect(std::span<const Message> messages) const;
@@ -194,7 +192,6 @@ class ClientSession final : public Greeter {
   Deadlines deadlines_;
   Deadlines retries_;
   Instant health_timer_at_ = Instant::far_future();
-  bool has_older_member_ = false;
 };
 
 }  // namespace dynakv

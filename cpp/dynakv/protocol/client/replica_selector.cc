@@ -134,13 +134,7 @@ NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
   const std::vector<NodeId> walk = view_.walk(pending.hashes.slot());
   // Owners, then fallbacks, then any node; after that, nodes that are unresponsive or have failed.
   if (const NodeId node = first_of(walk, is_good); !node.is_nil()) return node;
-  // A non-member of release 0.2.0 or earlier cannot serve these, so it is the last resort.
-  const bool needs_member = std::holds_alternative<ScanOperation>(pending.what) ||
-                            std::holds_alternative<RangeOperation>(pending.what);
-  const auto can_serve = [&](const NodeId& node) {
-    return is_good(node) && (!needs_member || view_.has_member(node));
-  };
-  if (const NodeId node = first_of(view_.up(), can_serve); !node.is_nil()) return node;
+  if (const NodeId node = first_of(view_.up(), is_good); !node.is_nil()) return node;
   const auto is_working = [&](const NodeId& node) {
     return view_.is_up(node) && !health_.is_stalled(node) && !has_failed(node);
   };

@@ -539,10 +539,6 @@ ClockStatus NodeCore::clock_status() const {
 
 bool NodeCore::has_clock_jumped(Now now) const { return parts_->clock.has_jumped(now); }
 
-bool NodeCore::has_member_before(std::uint8_t wire_version) const {
-  return !parts_->view.member_before(wire_version).is_nil();
-}
-
 void NodeCore::check_clock(Now now, Outbox& out) { parts_->clock.read(now, out); }
 
 const NodeId& NodeCore::id() const { return parts_->identity.id(); }

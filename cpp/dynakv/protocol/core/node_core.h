@@ -157,8 +157,6 @@ class NodeCore {
   void check_clock(Now now, Outbox& out);
 
   const NodeId& id() const;
-  /// Some member is known to speak an earlier version of the protocol.
-  bool has_member_before(std::uint8_t wire_version) const;
   const std::string& name() const;
   std::uint64_t incarnation() const;
   /// The last step that ended.

@@ -132,7 +132,7 @@ struct NodeCore::Parts {
   // What machines share.
   NodeCoreOptions options;
   DurableStore& disk;
-  ClearingStore store{disk, BucketEraser::callbacks(&disk, &hints, &fence)};
+  ClearingStore store{disk, BucketEraser::callbacks(&disk, &hints)};
   Random random;
   Identity identity{store};
   ActorTable actors{store, random.stream("actors")};

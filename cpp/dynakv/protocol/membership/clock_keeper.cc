@@ -192,7 +192,7 @@ void ClockKeeper::note_gossip(Now now, const NodeId& from, const Message& messag
   const auto* delta = get_if<GossipDelta>(&message.body);
   if (!view_.has_layout() || (digest == nullptr && delta == nullptr)) return;
   const GossipHead& head = digest != nullptr ? digest->head : delta->head;
-  const bool says_time = head.wall.milliseconds != 0;  // older releases do not
+  const bool says_time = head.wall.milliseconds != 0;  // a node without a layout does not
   const bool is_question = digest != nullptr && head.cluster.is_nil() && says_time;
   const bool is_far_off = head.wall.milliseconds < now.wall.milliseconds - kClockToleranceMs ||
                           head.wall.milliseconds > now.wall.milliseconds + kClockToleranceMs;

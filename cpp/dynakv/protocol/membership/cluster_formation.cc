@@ -108,7 +108,7 @@ std::vector<Member> ClusterFormation::reported_members() const {
 bool ClusterFormation::may_form(const Layout& layout) const {
   return std::ranges::all_of(reports_, [&](const auto& entry) {
     const Report& report = entry.second;
-    return report.cluster.is_nil() ? !report.is_older : report.cluster == layout.cluster;
+    return report.cluster.is_nil() || report.cluster == layout.cluster;
   });
 }
 
@@ -133,9 +133,7 @@ void ClusterFormation::handle_peer_up(Now, const Hello& hello, Outbox&) {
   const auto member = std::ranges::find(first_.members, hello.name, &Member::name);
   if (member == first_.members.end() || hello.name == options_.name) return;
   member->id = hello.sender;
-  const bool is_older =
-      has_crossed_wire(hello.padding) && decode_padding(hello.padding).settings.empty();
-  reports_[hello.name] = {hello.zone, hello.capacity_percent, hello.cluster, is_older};
+  reports_[hello.name] = {hello.zone, hello.capacity_percent, hello.cluster};
   has_new_reports_ = true;
 }
 

@@ -60,8 +60,6 @@ class ClusterFormation final : public Machine {
     std::string zone;
     std::uint32_t capacity_percent = 100;
     NodeId cluster;
-    /// Its release computes a first layout without the reported zones and capacities.
-    bool is_older = false;
   };
 
   Status check_against_layout(const FirstCluster& first) const;

@@ -35,8 +35,6 @@ void HealthMonitor::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
 void HealthMonitor::handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) {
   if (const auto* report = get_if<HealthReport>(&message.body)) {
     health_.note_report(now.steady, from, *report);
-  } else if (holds_alternative<StatusReply>(message.body)) {
-    health_.note_status(now.steady, from);
   } else if (const auto* notice = get_if<TransferNotice>(&message.body)) {
     links_.handle_notice(now.steady, from, *notice, out);
     if (notice->is_backlog) return;

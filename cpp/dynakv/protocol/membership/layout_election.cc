@@ -298,8 +298,6 @@ void LayoutElection::handle_message(Now now, const Origin& from, const LayoutCha
     if (to_number(next->version) <= to_number(view_.version()) + 1) return waiting_.push_back(from);
     return refuse(ErrorCode::stale_layout, "this node has not received the current layout yet");
   }
-  // Older clients receive layouts without these.
-  if (next->clears.empty()) next->clears = view_.layout().clears;
   if (const Status valid = check_wish(*next); !valid) {
     return out.answer(from, refused(valid.error()));
   }

@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "dynakv/protocol/messages/membership/hello_padding.h"
-#include "dynakv/protocol/messages/membership/layout_messages.h"
-#include "dynakv/protocol/messages/replication/strong_messages.h"
 
 namespace dynakv {
 
@@ -46,17 +44,6 @@ Status NodeGreeter::check(const Hello& hello) const {
   if (hello.sender == known_.identity.id()) {
     return fail(ErrorCode::auth, "the sender is using this node's ID");
   }
-  const std::uint8_t wire_version = decode_padding(hello.padding).wire_version;
-  if (wire_version != 0 && wire_version < kClearsSince && !view.layout().clears.empty()) {
-    return fail(ErrorCode::version_mismatch,
-                "this cluster has dropped or cleared buckets, which the release of '" +
-                    printable(hello.name) + "' does not support; upgrade that node");
-  }
-  if (wire_version != 0 && wire_version < kStrongBucketsSince && view.has_strong_buckets()) {
-    return fail(ErrorCode::version_mismatch,
-                "this cluster has strong buckets, which the release of '" + printable(hello.name) +
-                    "' does not support; upgrade that node");
-  }
   if (const Status life = check_life(hello); !life) return life;
   return check_name(hello);
 }
@@ -88,22 +75,11 @@ bool NodeGreeter::was_removed(const Hello& hello) const {
          decode_padding(hello.padding).standing == Standing::joined;
 }
 
-bool NodeGreeter::may_be_forgotten(const Hello& hello) const {
-  return known_.membership.left_count() >= known_.options.protocol.gossip.left_count &&
-         !hello.cluster.is_nil() && !is_node(hello.sender) &&
-         decode_padding(hello.padding).standing == Standing::unknown;
-}
-
 Status NodeGreeter::check_life(const Hello& hello) const {
   if (was_removed(hello)) {
     return fail(ErrorCode::auth,
                 "'" + printable(hello.name) +
                     "' was removed from this cluster; it needs a new store to join again");
-  }
-  if (may_be_forgotten(hello)) {
-    return fail(ErrorCode::version_mismatch,
-                "'" + printable(hello.name) +
-                    "' may have been removed from this cluster long ago; upgrade that node");
   }
   const MemberState* known = known_.membership.find(hello.sender);
   if (known == nullptr || known->directory.is_nil() || hello.directory.is_nil() ||

@@ -37,8 +37,6 @@ class NodeGreeter {
   bool is_node(const NodeId& id) const;
   /// Also true for a former member that gossip has forgotten.
   bool was_removed(const Hello& hello) const;
-  /// The sender's release does not say enough for was_removed().
-  bool may_be_forgotten(const Hello& hello) const;
   /// The sender's id is known in another life, or in another directory.
   Status check_life(const Hello& hello) const;
   Status check_name(const Hello& hello) const;

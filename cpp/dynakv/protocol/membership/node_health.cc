@@ -128,15 +128,6 @@ void NodeHealth::note_connected(const NodeId& node) {
   is_active_ = true;
 }
 
-void NodeHealth::note_status(Instant now, const NodeId& node) {
-  const auto at = records_.find(node);
-  if (at == records_.end()) return;
-  const Record& record = at->second;
-  if (!record.asked_at) return;
-  const bool was_padded = is_sick(node) && record.prompt_count >= record.probation;
-  note_report(now, node, {*record.asked_at - Instant{}, Bytes(was_padded ? 1 : 0, '\0')});
-}
-
 void NodeHealth::note_report(Instant now, const NodeId& node, const HealthReport& report) {
   const Instant sent_at = Instant{} + report.sent_at;
   if (!view_.is_up(node) || sent_at > now || sent_at < Instant{}) return;
@@ -176,7 +167,6 @@ bool NodeHealth::is_hot(Instant now, const NodeId& node, const Record& record) c
     if (other == node || !view_.share_datacenter(node, other) || is_sick(other)) continue;
     if (now - its.measured_at < kMeasurementTtl) rates.push_back(its.arrival_rate);
   }
-  if (record.arrival_rate == 0) return true;
   // Without others to compare with, the probe only leads to a comparison.
   if (rates.empty()) return false;
   std::ranges::sort(rates);

@@ -47,8 +47,6 @@ class NodeHealth {
     if (is_active_) note_heard(now, node);
   }
   void note_report(Instant now, const NodeId& node, const HealthReport& report);
-  /// A node of an older release has answered a probe.
-  void note_status(Instant now, const NodeId& node);
   /// A sick node stays sick on its new connection until it has passed its probes.
   void note_connected(const NodeId& node);
 

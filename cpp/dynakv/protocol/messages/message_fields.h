@@ -83,9 +83,8 @@ template <class Archive>
 void serialize(Archive& ar, PeerStatus& v) {
   ar(v.node, v.connected, bounded(v.name, kNameBytesMax), bounded(v.address, kAddressBytesMax),
      v.state, v.incarnation, v.in_layout, bounded(v.zone, kNameBytesMax), v.capacity_percent,
-     v.recovering, v.was_equal, v.equal_ago, v.silent_for);
-  if (has_version(ar, 11)) ar(v.disk_full, v.disk.total_bytes, v.disk.free_bytes);
-  if (has_version(ar, kHealthSince)) ar(v.symptom, v.lag);
+     v.recovering, v.was_equal, v.equal_ago, v.silent_for, v.disk_full, v.disk.total_bytes,
+     v.disk.free_bytes, v.symptom, v.lag);
 }
 template <class Archive>
 void serialize(Archive& ar, WireCounter& v) {
@@ -128,28 +127,23 @@ template <class Archive>
 void serialize(Archive& ar, RequestHead& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.layout, v.time_left,
      v.forwarded, v.mode, v.explain);
-  if (v.forwarded && has_version(ar, kStrongBucketsSince)) ar(v.is_delegated);
-  if (has_version(ar, kHealthSince)) ar(v.may_move);
+  if (v.forwarded) ar(v.is_delegated);
+  ar(v.may_move);
 }
 template <class Archive>
 void serialize(Archive& ar, GetRequest& v) {
-  ar(v.head, v.r, v.read_repair);
-  if (has_version(ar, 6)) ar(v.context_only);
-  if (has_version(ar, 9)) ar(bounded(v.operation, kReadOperationBytesMax));
-  if (has_version(ar, kHealthSince)) ar(v.accepts_one_owner, v.is_direct);
-  if (has_version(ar, kOriginalQuorumSince)) ar(v.original_r);
+  ar(v.head, v.r, v.read_repair, v.context_only, bounded(v.operation, kReadOperationBytesMax),
+     v.accepts_one_owner, v.is_direct, v.original_r);
 }
 template <class Archive>
 void serialize(Archive& ar, GetReply& v) {
   ar(bounded(v.object, kMessageBytesMax), v.answered, v.fallbacks, v.all_answered, v.is_strict,
-     v.forgotten, v.explain);
-  if (has_version(ar, 9)) ar(v.is_result);
+     v.forgotten, v.explain, v.is_result);
   serialize_time(ar, v.time_ms);
 }
 template <class Archive>
 void serialize(Archive& ar, SingleGet& v) {
-  ar(v.id, bounded(v.key, kKeyBytesMax));
-  if (has_version(ar, 9)) ar(bounded(v.operation, kReadOperationBytesMax));
+  ar(v.id, bounded(v.key, kKeyBytesMax), bounded(v.operation, kReadOperationBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, MultiGet& v) {
@@ -185,23 +179,14 @@ template <class Archive>
 void serialize(Archive& ar, WriteRequest& v) {
   ar(v.head, v.kind, v.precondition, v.w, v.context, v.context_scope,
      bounded(v.value, kValueBytesHardMax), bounded(v.content_type, kContentTypeBytesMax), v.ttl,
-     v.write_id);
-  if (has_version(ar, 6)) ar(v.expires_at_ms, v.has_deadline);
-  if (has_version(ar, 6) && v.has_deadline) ar(v.deadline);
-  if (v.has_deadline && has_version(ar, 7)) ar(v.is_failover);
-  if (v.has_deadline && has_version(ar, 8)) ar(bounded(v.observation, kObservationBytesMax));
-  if (v.kind == WriteKind::execute && has_version(ar, 9)) ar(v.dependence);
-  if (has_version(ar, kWriteOrderSince)) {
-    ar(packed_flags(v.is_strong, v.runs_scripts, v.is_numbered), v.order);
-    if (v.is_retry()) ar(v.previous);
-  } else if (has_version(ar, kStrongBucketsSince)) {
-    ar(v.is_strong, v.runs_scripts);
-  }
-  if (v.has_deadline && !v.is_strong && has_version(ar, 11)) ar(v.r);
-  if (v.precondition != Precondition::none && has_version(ar, kHealthSince)) {
-    ar(v.accepts_one_owner);
-  }
-  if (!v.is_strong || !has_version(ar, kStrongBucketsSince)) return;
+     v.write_id, v.expires_at_ms, v.has_deadline);
+  if (v.has_deadline) ar(v.deadline, v.is_failover, bounded(v.observation, kObservationBytesMax));
+  if (v.kind == WriteKind::execute) ar(v.dependence);
+  ar(packed_flags(v.is_strong, v.runs_scripts, v.is_numbered), v.order);
+  if (v.is_retry()) ar(v.previous);
+  if (v.has_deadline && !v.is_strong) ar(v.r);
+  if (v.precondition != Precondition::none) ar(v.accepts_one_owner);
+  if (!v.is_strong) return;
   strong::Ticket& ticket = v.ticket;
   ar(v.is_read_only, ticket.client, ticket.sequence, ticket.finished_below, ticket.lifetime_ms,
      ticket.is_retry, ticket.finished);
@@ -227,16 +212,14 @@ void serialize(Archive& ar, PeerAnswer& v) {
 template <class Archive>
 void serialize(Archive& ar, WriteReply& v) {
   ar(v.context, v.dot, v.acked, v.hinted, v.is_strict, v.has_siblings, v.explain);
-  if (has_version(ar, 6) && v.has_siblings) ar(v.sibling_count, v.sibling_count_max);
-  if (has_version(ar, 7)) ar(v.results);
-  if (has_version(ar, 9)) ar(bounded(v.result, kMessageBytesMax));
+  if (v.has_siblings) ar(v.sibling_count, v.sibling_count_max);
+  ar(v.results, bounded(v.result, kMessageBytesMax));
   serialize_time(ar, v.time_ms);
 }
 template <class Archive>
 void serialize(Archive& ar, ErrorReply& v) {
   ar(v.error, v.in_doubt, v.required, v.received, v.acked, v.node_errors,
-     bounded(v.object, kMessageBytesMax), v.alive, v.explain);
-  if (has_version(ar, kStrongBucketsSince)) ar(v.is_decided);
+     bounded(v.object, kMessageBytesMax), v.alive, v.explain, v.is_decided);
   serialize_time(ar, v.time_ms);
 }
 template <class Archive>
@@ -253,8 +236,7 @@ void serialize(Archive& ar, ReplicaGet& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaGetReply& v) {
-  ar(v.digest, bounded(v.object, kMessageBytesMax), v.is_incomplete);
-  if (has_version(ar, 6)) ar(v.forgotten);
+  ar(v.digest, bounded(v.object, kMessageBytesMax), v.is_incomplete, v.forgotten);
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaPut& v) {
@@ -267,8 +249,7 @@ void serialize(Archive& ar, RelayedPut& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, HintPut& v) {
-  ar(v.envelope, v.owner, bounded(v.object, kMessageBytesMax), v.progress);
-  if (has_version(ar, kNeededHintsSince)) ar(v.is_needed);
+  ar(v.envelope, v.owner, bounded(v.object, kMessageBytesMax), v.progress, v.is_needed);
 }
 template <class Archive>
 void serialize(Archive& ar, HintGet& v) {
@@ -306,8 +287,7 @@ void serialize(Archive& ar, ForgottenCell& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, RecoveryPage& v) {
-  ar(v.records, v.next, v.incomplete);
-  if (has_version(ar, 6)) ar(v.forgotten);
+  ar(v.records, v.next, v.incomplete, v.forgotten);
 }
 template <class Archive>
 void serialize(Archive& ar, TokenRange& v) {
@@ -339,8 +319,7 @@ void serialize(Archive& ar, LeafPart& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, LeafRequest& v) {
-  ar(v.layout, v.ranges, v.objects);
-  if (has_version(ar, kCollectionsSince)) ar(v.part);
+  ar(v.layout, v.ranges, v.objects, v.part);
 }
 template <class Archive>
 void serialize(Archive& ar, LeafPage& v) {
@@ -348,8 +327,7 @@ void serialize(Archive& ar, LeafPage& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, RangeRequest& v) {
-  ar(v.range, v.other, v.bits, v.wants_objects);
-  if (has_version(ar, kCollectionsSince)) ar(bounded(v.from, kPlaceBytesMax));
+  ar(v.range, v.other, v.bits, v.wants_objects, bounded(v.from, kPlaceBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, HeldObject& v) {
@@ -362,8 +340,7 @@ void serialize(Archive& ar, RangeReply& v) {
 template <class Archive>
 void serialize(Archive& ar, ScanQuestion& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.prefix, kKeyBytesMax),
-     bounded(v.from, kPlaceBytesMax), v.count_max);
-  if (has_version(ar, 12)) ar(v.precedes_gets);
+     bounded(v.from, kPlaceBytesMax), v.count_max, v.precedes_gets);
 }
 template <class Archive>
 void serialize(Archive& ar, ListedName& v) {
@@ -371,8 +348,7 @@ void serialize(Archive& ar, ListedName& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ScanRequest& v) {
-  ar(v.question, v.time_left);
-  if (has_version(ar, 11)) ar(v.r);
+  ar(v.question, v.time_left, v.r);
 }
 template <class Archive>
 void serialize(Archive& ar, ScanReply& v) {
@@ -458,8 +434,7 @@ void serialize(Archive& ar, ReapReply& v) {
 template <class Archive>
 void serialize(Archive& ar, StrongAsk& v) {
   ar(v.id, v.kind, v.slot, bounded(v.keyspace, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax),
-     v.stamp, v.known, bounded(v.record, kMessageBytesMax));
-  if (has_version(ar, 11)) ar(v.is_optional, v.only_removes);
+     v.stamp, v.known, bounded(v.record, kMessageBytesMax), v.is_optional, v.only_removes);
 }
 template <class Archive>
 void serialize(Archive& ar, StrongRequest& v) {
@@ -475,8 +450,8 @@ void serialize(Archive& ar, StrongReply& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, PartitionPageRequest& v) {
-  ar(v.envelope, v.since, bounded(v.from, kPlaceBytesMax), v.follows_epoch);
-  if (has_version(ar, 12)) ar(v.until, v.held.base, v.held.end);
+  ar(v.envelope, v.since, bounded(v.from, kPlaceBytesMax), v.follows_epoch, v.until, v.held.base,
+     v.held.end);
 }
 template <class Archive>
 void serialize(Archive& ar, SlotBallot& v) {
@@ -539,20 +514,16 @@ void serialize(Archive& ar, LayoutVote& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, StatusRequest& v) {
-  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax));
-  if (has_version(ar, 6)) ar(v.wants_report, v.skipped);
-  if (has_version(ar, 11)) ar(v.reclaims_space, v.wants_activity);
-  if (!has_version(ar, kHealthSince)) return;
-  ar(v.is_probe);
+  ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax), v.wants_report, v.skipped,
+     v.reclaims_space, v.wants_activity, v.is_probe);
   HealthProbe& probe = v.probe;
   if (v.is_probe) ar(probe.sent_at, probe.suspect, bounded(probe.padding, kProbePaddingBytes));
-  if (!v.is_probe && has_version(ar, kHeldObjectsSince)) ar(v.wants_objects);
+  if (!v.is_probe) ar(v.wants_objects);
 }
 template <class Archive>
 void serialize(Archive& ar, HealthReport& v) {
   ar(v.sent_at, bounded(v.padding, kProbePaddingBytes), v.clock, v.symptom, v.sync_time,
-     v.request_count, v.unresponsive, v.awaits_transfer);
-  if (has_version(ar, kArrivalRateSince)) ar(v.arrival_rate);
+     v.request_count, v.unresponsive, v.awaits_transfer, v.arrival_rate);
 }
 template <class Archive>
 void serialize(Archive& ar, TransferNotice& v) {
@@ -560,8 +531,7 @@ void serialize(Archive& ar, TransferNotice& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, WriteNotice& v) {
-  ar(v.request, v.stored.dot);
-  if (has_version(ar, kNumberedAttemptsSince)) ar(v.stored.written_at.packed, v.stored.added_count);
+  ar(v.request, v.stored.dot, v.stored.written_at.packed, v.stored.added_count);
 }
 template <class Archive>
 void serialize(Archive& ar, BackupRequest& v) {
@@ -577,8 +547,7 @@ void serialize(Archive& ar, StoredObject& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, KeyHolding& v) {
-  ar(v.copy, v.digest, v.hinted, v.is_in_flight);
-  if (has_version(ar, kHeldObjectsSince)) ar(v.objects);
+  ar(v.copy, v.digest, v.hinted, v.is_in_flight, v.objects);
 }
 template <class Archive>
 void serialize(Archive& ar, CountedBucket& v) {
@@ -604,13 +573,10 @@ void serialize(Archive& ar, Traffic& v) {
 template <class Archive>
 void serialize(Archive& ar, StatusReply& v) {
   ar(v.node, bounded(v.name, kNameBytesMax), v.layout, v.incarnation, v.ready, v.peers, v.counters,
-     bounded(v.incomplete_slots, kSlotCount / 8), v.holding);
-  if (has_version(ar, 6)) ar(v.has_report);
-  if (has_version(ar, 6) && v.has_report) ar(v.report);
-  if (has_version(ar, 11)) ar(v.has_activity, v.activity.databases, v.activity.hot_keys);
-  if (has_version(ar, kHealthSince)) ar(v.symptom);
-  if (has_version(ar, kTrafficSince))
-    ar(v.activity.large_keys, v.activity.users, v.activity.buckets);
+     bounded(v.incomplete_slots, kSlotCount / 8), v.holding, v.has_report);
+  if (v.has_report) ar(v.report);
+  ar(v.has_activity, v.activity.databases, v.activity.hot_keys, v.symptom, v.activity.large_keys,
+     v.activity.users, v.activity.buckets);
 }
 template <class Archive>
 void serialize(Archive& ar, MemberState& v) {
@@ -624,8 +590,7 @@ void serialize(Archive& ar, MembershipDelta& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, GossipHead& v) {
-  ar(v.cluster, v.layout, v.layout_digest);
-  if (has_version(ar, 3)) ar(v.wall.milliseconds);
+  ar(v.cluster, v.layout, v.layout_digest, v.wall.milliseconds);
 }
 template <class Archive>
 void serialize(Archive& ar, GossipDigest& v) {

@@ -359,7 +359,7 @@ void AntiEntropy::add_leaf(Now now, TokenRange leaf, LeafRequest& request) {
   Visit& visit = *visit_;
   if (visit.large.contains(leaf)) return;
   const std::size_t count_before = request.objects.size();
-  // Only items count: nodes of older releases have none, and cannot compare parts.
+  // Only items count: other keys are spread over the leaves by their hashes.
   PartSize items;
   const auto add = [&](const MerkleTrees::Visited& object) {
     visit.names.emplace(object.mark, ObjectName{object.bucket, object.key});

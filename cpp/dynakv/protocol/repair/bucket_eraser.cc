@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "dynakv/domain/object/object_format.h"
-#include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/strong/replica/applied_table.h"
 
 namespace dynakv {
@@ -15,34 +13,24 @@ constexpr Duration kDamageRetryInterval = seconds(30);
 /// Each slot that is rebuilt alone takes a step, so for more of them one full pass is faster.
 constexpr std::size_t kSlotsRebuiltMax = 128;
 
-/// Older clients cannot see clears, and would report reads as stale that lack what their sessions
-/// have seen. They accept an object's absence if it was reaped, so it is recorded as such.
-void record_as_reaped(ReapFence& fence, const ObjectKeyParts& parts, BytesView object) {
-  const auto head = decode_object_head(object);
-  if (!head || !traits_of(head->kind).has_sessions) return;
-  fence.note_forgotten({parts.bucket, parts.key}, head->context);
-}
-
 }  // namespace
 
-ClearingStore::Callbacks BucketEraser::callbacks(Store* disk, HintTable* hints, ReapFence* fence) {
+ClearingStore::Callbacks BucketEraser::callbacks(Store* disk, HintTable* hints) {
   const auto hint_owners = [hints] {
     std::vector<NodeId> owners;
     owners.reserve(hints->totals().size());
     for (const auto& [owner, totals] : hints->totals()) owners.push_back(owner);
     return owners;
   };
-  const auto erased = [disk, hints, fence](Space space, const ScanLimit::Record& record) {
+  const auto erased = [disk, hints](Space space, const ScanLimit::Record& record) {
     BytesView object = record.second;
     if (space == Space::hints) {
       hints->note_erased(record);
       object = object_of_hint(record.second).value_or(BytesView());
     }
-    if (const auto parts = parse_stored_key(space, record.first)) {
-      record_as_reaped(*fence, *parts, object);
-      if (is_collection_head(parts->bucket, parts->key)) {
-        strong::AppliedTable::forget_cleared(*disk, record.first, object);
-      }
+    const auto parts = parse_stored_key(space, record.first);
+    if (parts && is_collection_head(parts->bucket, parts->key)) {
+      strong::AppliedTable::forget_cleared(*disk, record.first, object);
     }
   };
   return {hint_owners, erased};

@@ -14,7 +14,6 @@
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
 #include "dynakv/protocol/storage/object_table.h"
-#include "dynakv/protocol/storage/reap_fence.h"
 
 namespace dynakv {
 
@@ -35,7 +34,7 @@ class BucketEraser final : public Machine {
         options_(dependencies.options) {}
 
   /// What the ClearingStore needs. Both arguments may be constructed later, and must outlive it.
-  static ClearingStore::Callbacks callbacks(Store* disk, HintTable* hints, ReapFence* fence);
+  static ClearingStore::Callbacks callbacks(Store* disk, HintTable* hints);
 
   /// Call before any other machine hears of the layout.
   void apply(Now now, const LayoutNews& news, Outbox& out);

@@ -61,10 +61,8 @@ void ReapRounds::send_stage(const Round& round, Outbox& out) const {
     // Only a strong item is judged by its context.
     if (view_.strong_properties_of(item.bucket) == nullptr) item.context = {};
   }
-  if (view_.member_before(kSharedBucketsSince).is_nil()) {
-    for (std::size_t i = 1; i < request.items.size(); ++i) {
-      if (round.items[i].bucket == round.items[i - 1].bucket) request.items[i].bucket.clear();
-    }
+  for (std::size_t i = 1; i < request.items.size(); ++i) {
+    if (round.items[i].bucket == round.items[i - 1].bucket) request.items[i].bucket.clear();
   }
   out.send(others, round.asked, std::move(request));
 }

@@ -30,7 +30,7 @@ bool ClusterView::adopt(Layout layout, const RingSource& rings) {
 
 void ClusterView::note_release(const Hello& hello) {
   const std::uint8_t version = decode_padding(hello.padding).wire_version;
-  if (has_crossed_wire(hello.padding) && version < kWireVersion) {
+  if (version != 0 && version < kWireVersion) {
     older_peers_[hello.sender] = version;
   } else if (older_peers_.erase(hello.sender) == 0) {
     return;

@@ -199,18 +199,10 @@ Now Simulation::now_at(int host) { return clock(host).read(now()); }
 Instant Simulation::when(int host, Instant steady) { return clock(host).when(steady); }
 
 void Simulation::send(int from, std::span<const NodeId> to, const Message& message) {
-  // Observers see each write of a batch by itself, and so do older nodes.
+  // Observers see each write of a batch by itself.
   const auto* batch = get_if<ReplicaMultiPut>(&message.body);
   const std::vector<Message> singles =
       batch != nullptr ? split_batch(*batch) : std::vector<Message>();
-  const auto is_older = [&](const NodeId& id) {
-    return host_of(id) >= 0 && first_version_of(message.body) >
-                                   std::min(wire_version_of(from), wire_version_of(host_of(id)));
-  };
-  if (batch != nullptr && std::ranges::any_of(to, is_older)) {
-    for (const Message& single : singles) send(from, to, single);
-    return;
-  }
   // One for each version that somebody speaks.
   std::array<std::shared_ptr<Bytes>, kWireVersion - kWireVersionOldest + 1> frames;
   const bool is_request = holds_alternative<GetRequest>(message.body) ||
@@ -225,7 +217,7 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
     }
     if (options_.tracing) remark_repair(from, host, message);
     const std::uint8_t version = std::min(wire_version_of(from), wire_version_of(host));
-    if (first_version_of(message.body) > version) {
+    if (row_of(message.body).since > version) {
       answer_unknown(from, host, message);
       continue;
     }
@@ -234,9 +226,8 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
       frame = std::make_shared<Bytes>();
       DYNAKV_CHECK(encode_message(message, *frame, kMessageBytesMax, version));
     }
-    const bool yields = network_.options().shared_bytes_per_second != 0 &&
-                        version >= kSmallPartsSince && !is_client(from) && !is_client(host) &&
-                        is_bulk(message.body);
+    const bool yields = network_.options().shared_bytes_per_second != 0 && !is_client(from) &&
+                        !is_client(host) && is_bulk(message.body);
     network_.send(from, id_of(from), host, frame, is_request, yields);
     if (connections_.draw_reset()) {
       events_.schedule_in({}, [this, from, host] { reset_connection(from, host); });
@@ -251,8 +242,7 @@ std::uint8_t Simulation::wire_version_of(int host) const {
 }
 
 void Simulation::announce_transfer(int from, int to) {
-  if (!is_running(from) || !is_running(to) || is_paused(to) || wire_version_of(to) < kHealthSince)
-    return;
+  if (!is_running(from) || !is_running(to) || is_paused(to)) return;
   const NodeId sender = id_of(from);
   Message notice{RequestId{}, TransferNotice{}};
   if (!network_.is_busy(to, from)) send(to, {&sender, 1}, notice);
@@ -307,9 +297,7 @@ ShortList<NodeId> Simulation::callable_peers(int i) const {
   for (const auto& [id, state] : node(i).core().membership().states()) {
     const int host = host_of(id);
     const bool is_up = host >= 0 && connections_.is_up(i, host) && node(host).id() == id;
-    if (is_up && std::min(wire_version_of(i), wire_version_of(host)) >= kPeerCallsSince) {
-      peers.push_back(id);
-    }
+    if (is_up) peers.push_back(id);
   }
   return peers;
 }
@@ -361,7 +349,7 @@ Status Simulation::restart(int i) {
     if (member.name != node(i).name()) others.push_back(member.address);
   }
   node(i).set_contact_points(std::move(others));
-  if (options_.upgrades_at_restart && random_.chance(1, 2)) {
+  if (!options_.wire_versions.empty() && random_.chance(1, 2)) {
     options_.wire_versions.at(static_cast<std::size_t>(i)) = kWireVersion;
   }
   const Status started = node(i).start();

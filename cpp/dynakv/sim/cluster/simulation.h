@@ -44,10 +44,8 @@ struct SimulationOptions {
   /// Makes the stores under the nodes' disks; when null, disks are models in memory.
   SimStoreFactory store;
   /// The version of the protocol that each node speaks, as in the midst of an upgrade; empty: all
-  /// the newest.
+  /// the newest. An older node has the newest version after half of its restarts.
   std::vector<std::uint8_t> wire_versions;
-  /// An older node has the newest version after half of its restarts.
-  bool upgrades_at_restart = false;
   /// NodeCoreOptions::interpreter of each node; empty: none has one.
   std::vector<const Interpreter*> interpreters;
   /// How long a host takes to notice that a silent peer is gone.

@@ -16,8 +16,6 @@
 namespace dynakv::checks {
 
 bool ClusterProbe::is_majority_right() const {
-  // Older releases report no clock.
-  if (!plan_.simulation.wire_versions.empty()) return false;
   std::set<int> wrong;
   for (const PlannedFault& fault : plan_.faults) {
     if (fault.at > simulation_.now()) break;

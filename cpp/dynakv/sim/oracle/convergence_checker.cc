@@ -89,16 +89,15 @@ class ConvergenceChecker final : public Checker {
   }
 
   void check_owners_agree(const SimKey& key, const std::string& when) {
-    // Some owners may never drop an expired value: older releases report no clock, and a clock that
-    // is behind holds back the owners that have heard it. A client that compares the replicas
-    // itself does not see that value, and only anti-entropy removes it.
+    // Some owners may never drop an expired value: a clock that is behind holds back the owners
+    // that have heard it. A client that compares the replicas itself does not see that value, and
+    // only anti-entropy removes it.
     const SimulationOptions& options = plan().simulation;
     std::optional<WallTime> wall;
     const bool has_slow_clock = std::ranges::any_of(plan().faults, [](const PlannedFault& fault) {
       return fault.kind == FaultKind::clock_offset && fault.amount < 0;
     });
-    if ((has_slow_clock || !options.wire_versions.empty()) &&
-        !options.protocol.anti_entropy.is_on) {
+    if (has_slow_clock && !options.protocol.anti_entropy.is_on) {
       wall = cluster().walls_at(simulation().now()).latest;
     }
     if (!cluster().do_owners_agree(key, wall)) {

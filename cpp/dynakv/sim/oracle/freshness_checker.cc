@@ -89,8 +89,7 @@ class FreshnessChecker final : public Checker {
   }
 
   void on_write_sent(const WriteRequest& request, const Write& write) override {
-    // Nodes of older releases do not receive the observation.
-    if (request.observation.empty() || !plan().simulation.wire_versions.empty()) return;
+    if (request.observation.empty()) return;
     observed_[write.value] = decode_observation(request.observation).value().live;
   }
 

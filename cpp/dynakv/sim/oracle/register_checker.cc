@@ -45,8 +45,7 @@ class RegisterChecker final : public Checker {
     const Event& event = history().of(key).events.at(sibling.dot);
     if (event.stamp == sibling.payload.written_at) return;  // already checked
     const auto write = history().writes().find(sibling.payload.value);
-    // Nodes of older releases do not receive the deadline.
-    if (write == history().writes().end() || !plan().simulation.wire_versions.empty()) return;
+    if (write == history().writes().end()) return;
     const WallTime latest{cluster().own_walls_at(write->second.deadline).latest.milliseconds + 1};
     if (sibling.payload.written_at <= HybridTime::from_wall(latest)) return;
     report("I28", write->first + " of " + write->second.key.text() +

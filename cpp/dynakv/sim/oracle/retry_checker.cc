@@ -49,9 +49,7 @@ class RetryChecker final : public Checker {
   void check_one_copy(const SimKey& key, const Acked& acked, const Object& object,
                       const char* where) {
     const Dot& kept = acked.reached.dot;
-    // A retry at an older coordinator leaves no marker.
-    if (kept.counter == 0 || cluster().is_register(key) || !plan().simulation.wire_versions.empty())
-      return;
+    if (kept.counter == 0 || cluster().is_register(key)) return;
     const Bytes& value = history().of(key).events.at(kept).value;
     for (const Sibling& sibling : object.siblings()) {
       if (sibling.dot == kept || sibling.payload.value != value) continue;

@@ -68,10 +68,8 @@ class SessionChecker final : public Checker {
   }
 
   void check_stale(const Started& started) {
-    // Nodes of older releases do not pass on which tombstones were reaped.
-    const bool is_promised = is_healed_ && !plan().exceeds_loss_budget &&
-                             !cluster().has_lasting_damage() &&
-                             plan().simulation.wire_versions.empty();
+    const bool is_promised =
+        is_healed_ && !plan().exceeds_loss_budget && !cluster().has_lasting_damage();
     const std::vector<NodeId> owners = cluster().owners_of(started.key);
     const auto is_whole = [this](const NodeId& owner) { return cluster().whole_owner(owner) >= 0; };
     const auto copy = cluster().common_copy(started.key);

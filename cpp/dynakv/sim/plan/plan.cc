@@ -260,7 +260,6 @@ void draw_scans(Plan& plan, const PlanLimits& limits, Random random) {
 /// Pages and the parts of large leaves are often tiny, so that they end between any two items.
 void draw_collections(Plan& plan, const PlanLimits& limits, Random random) {
   if (!random.chance(limits.collections_percent, 100)) return;
-  if (!plan.simulation.wire_versions.empty()) return;
   plan.collection_count = static_cast<int>(random.between(1, 3));
   ProtocolOptions& options = plan.simulation.protocol;
   if (random.chance(2, 3)) options.scans.range_record_count = 1 + random.below(6);
@@ -442,11 +441,11 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   if (releases.chance(limits.mixed_releases_percent, 100)) {
     for (int i = 0; i < plan.simulation.node_count; ++i) {
       const bool is_old = releases.chance(1, 2);
-      plan.simulation.wire_versions.push_back(is_old ? kWireVersionOldestReleased : kWireVersion);
+      plan.simulation.wire_versions.push_back(is_old ? kWireVersionOldest : kWireVersion);
     }
   }
   Random clears = random.stream("clears");
-  if (plan.simulation.wire_versions.empty() && clears.chance(limits.clears_percent, 100)) {
+  if (clears.chance(limits.clears_percent, 100)) {
     for (std::int64_t left = clears.between(1, 4); left > 0; --left) {
       plan.clears.push_back(Instant{clears.between(1'000'000'000, plan.length.nanoseconds)});
     }
@@ -454,15 +453,13 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
     if (clears.chance(2, 3)) plan.simulation.protocol.erasure = {1, milliseconds(500)};
   }
   draw_collections(plan, limits, random.stream("collections"));
-  if (plan.simulation.wire_versions.empty() &&
-      random.stream("data types").chance(limits.typed_percent, 100)) {
+  if (random.stream("data types").chance(limits.typed_percent, 100)) {
     plan.typed_operation_count = limits.operation_count / 2;
     if (Random splits = random.stream("repeated splits"); splits.chance(1, 2)) {
       add_repeated_splits(plan, splits);
     }
   }
-  if (plan.simulation.wire_versions.empty() &&
-      random.stream("front ends").chance(limits.frontends_percent, 100)) {
+  if (random.stream("front ends").chance(limits.frontends_percent, 100)) {
     plan.frontend_connection_count = limits.operation_count / 30;
   }
   draw_strong_buckets(plan, limits, random.stream("strong buckets"));

@@ -256,7 +256,7 @@ struct PlanLimits {
   std::uint32_t deep_fill_percent = 67;
   /// Of the plans with faults: in how many the disks of all nodes are full at the same time.
   std::uint32_t full_cluster_percent = 5;
-  /// Of all plans without older releases: in how many the nodes' own writes can fill their disks.
+  /// Of all plans: in how many the nodes' own writes can fill their disks.
   std::uint32_t small_disks_percent = 12;
   /// Of the wipes and the backups that are put back: how many while another node, which may have
   /// what they lack, is cut off. 0: as recorded seeds.
@@ -304,7 +304,7 @@ struct PlanLimits {
   std::uint32_t datacenters_percent = 15;
   /// Of all plans: in how many do clients list keys. 0: as recorded seeds.
   std::uint32_t scans_percent = 25;
-  /// Of all plans without mixed releases: how many have collections. 0: as recorded seeds.
+  /// Of all plans: how many have collections. 0: as recorded seeds.
   std::uint32_t collections_percent = 15;
   /// Of all plans: in how many do some nodes run the last release. 0: as recorded seeds.
   std::uint32_t mixed_releases_percent = 15;
@@ -312,9 +312,9 @@ struct PlanLimits {
   std::uint32_t kind_changes_percent = 15;
   /// Of all plans: in how many a bucket is cleared and dropped. 0: as recorded seeds.
   std::uint32_t clears_percent = 15;
-  /// Of all plans without older releases: how many use data types. 0: as recorded seeds.
+  /// Of all plans: how many use data types. 0: as recorded seeds.
   std::uint32_t typed_percent = 20;
-  /// Of all plans without older releases: how many have Redis and HTTP clients.
+  /// Of all plans: how many have Redis and HTTP clients.
   std::uint32_t frontends_percent = 20;
   /// Of the plans whose connections keep messages in order: how many have watchers.
   std::uint32_t watchers_percent = 0;

@@ -342,9 +342,7 @@ void add_repeated_splits(Plan& plan, Random random) {
 }
 
 void draw_small_disks(Plan& plan, const PlanLimits& limits, Random random) {
-  if (!plan.simulation.wire_versions.empty() || !random.chance(limits.small_disks_percent, 100)) {
-    return;
-  }
+  if (!random.chance(limits.small_disks_percent, 100)) return;
   // Without faults, every read and delete must succeed.
   if (random.chance(1, 3)) {
     plan.faults.clear();

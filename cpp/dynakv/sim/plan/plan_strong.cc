@@ -33,11 +33,6 @@ PlanLimits strong_plan_limits() {
 void draw_strong_buckets(Plan& plan, const PlanLimits& limits, Random random) {
   SimulationOptions& simulation = plan.simulation;
   if (!random.chance(limits.strong_percent, 100)) return;
-  // A cluster with strong buckets refuses the releases before them.
-  for (std::uint8_t& version : simulation.wire_versions) {
-    version = std::max(version, kStrongBucketsSince);
-  }
-  simulation.upgrades_at_restart = !simulation.wire_versions.empty();
   plan.strong_operation_count = 300;
   plan.strong_copies = simulation.defaults.n;
   plan.is_strong_only = limits.is_strong_only;

@@ -163,7 +163,6 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   };
   simulation_.on_send = [this](int from, int to, const Message& message) {
     strong_.follow_layout_of(from);
-    typed_.message_sent(from, to, message);
     const BytesView bucket = written_bucket_of(message.body);
     if (bucket == kClearedBucket) return oracle_.cleared_message_sent(message);
     const bool is_judged_elsewhere = HostileClient::is_of_own_key(message) ||

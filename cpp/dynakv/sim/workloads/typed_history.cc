@@ -70,8 +70,7 @@ std::string check_member(const Records& records, const TypedRecord& view, int me
       return removes(other) && may_reflect(view, other) && may_reflect(other, add);
     };
     const auto has_removed = [&](const TypedRecord& other) {
-      return removes(other) && must_reflect(view, other) && must_reflect(other, add) &&
-             !add.has_moved;
+      return removes(other) && must_reflect(view, other) && must_reflect(other, add);
     };
     if (is_shown) {
       if (may_reflect(view, add) && std::ranges::none_of(records, has_removed)) return {};

@@ -53,9 +53,6 @@ struct TypedRecord {
   Instant passed_at = Instant::far_future();
   /// Of an expire: its coordinator found the key absent or expired, and changed nothing.
   bool has_missed = false;
-  /// In a cluster of mixed releases, it was sent again after an attempt in doubt. The reply then
-  /// covers only the last attempt's dot.
-  bool has_moved = false;
 };
 
 /// Each returns a description of the first violation, or an empty string.

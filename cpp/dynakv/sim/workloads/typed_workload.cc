@@ -200,26 +200,6 @@ bool TypedWorkload::take(const Reply& reply) {
   return true;
 }
 
-void TypedWorkload::message_sent(int from, int to, const Message& message) {
-  if (plan_.simulation.wire_versions.empty()) return;
-  const auto* error = get_if<ErrorReply>(&message.body);
-  if (holds_alternative<ClockReading>(message.body) || (error != nullptr && !error->in_doubt)) {
-    attempts_.erase({to, message.id});
-  }
-  const auto* write = get_if<WriteRequest>(&message.body);
-  if (write == nullptr || write->head.bucket != kTypedBucket || write->head.forwarded) return;
-  const bool has_moved = std::ranges::any_of(
-      attempts_, [&](const auto& earlier) { return earlier.second == write_of(write->write_id); });
-  attempts_[{from, message.id}] = write_of(write->write_id);
-  if (!has_moved) return;
-  for (const auto& [id, place] : pending_) {
-    Record& record = histories_.at(place.first)[place.second];
-    if (record.kind != TypedKind::add || place.first != write->head.key) continue;
-    const Bytes add = encode_operation(typed_operation_for(place.first, record)).value();
-    record.has_moved = record.has_moved || add == write->value;
-  }
-}
-
 void TypedWorkload::record_joined_state(const Bytes& key) {
   const Object joined = cluster_.joined({key, Bytes(kTypedBucket)});
   histories_.at(key).push_back(

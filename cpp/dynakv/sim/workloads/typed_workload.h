@@ -27,8 +27,6 @@ class TypedWorkload {
   void schedule();
   /// True when the reply is that of one of its operations.
   bool take(const Reply& reply);
-  /// Finds the adds that move while members of an earlier release cannot void an attempt.
-  void message_sent(int from, int to, const Message& message);
   /// When everything has healed.
   void check_end();
   /// After that, when the cluster has had time to reap.
@@ -57,8 +55,6 @@ class TypedWorkload {
   std::map<Bytes, std::vector<Record>> histories_;
   /// The key and the index in its history.
   std::map<OperationId, std::pair<Bytes, std::size_t>> pending_;
-  /// The write IDs of the attempts that no node has refused, by the client's host and the request.
-  std::map<std::pair<int, RequestId>, std::uint64_t> attempts_;
   std::vector<Bytes> removed_;
   std::uint64_t reply_count_ = 0;
 };

@@ -133,20 +133,10 @@ void Watchers::check_end() {
   simulation_.run_until([this] { return pending_.empty(); }, kWatchBusyMax);
 }
 
-bool Watchers::only_polls(const Watcher& watcher) {
-  const ClusterView& view = simulation_.session(watcher.client).layouts().view();
-  const int n = view.layout().properties_of(watcher.key.bucket).n;
-  return std::ranges::all_of(view.owners(watcher.key.slot(), n), [this](const NodeId& owner) {
-    const int node = simulation_.host_of(owner);
-    return node >= 0 && simulation_.wire_version_of(node) < kWatchesSince;
-  });
-}
-
 void Watchers::check_copies(const Watcher& watcher) {
-  if (only_polls(watcher)) return;
   for (const NodeId& owner : cluster_.owners_of(watcher.key)) {
     const int node = cluster_.whole_owner(owner);
-    if (node < 0 || simulation_.wire_version_of(node) < kWatchesSince) continue;
+    if (node < 0) continue;
     const std::optional<Object> copy = cluster_.copy_of(node, watcher.key);
     // Reaping sends no notice.
     if (!copy || copy->is_absent()) continue;

@@ -50,8 +50,6 @@ class Watchers {
   void start(const Read& read);
   /// False if reads keep coming.
   bool become_idle();
-  /// All owners in the client's layout predate watches, so none reports a change or a new layout.
-  bool only_polls(const Watcher& watcher);
   void check_copies(const Watcher& watcher);
   void check_value(const Watcher& watcher);
 

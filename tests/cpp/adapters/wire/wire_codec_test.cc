@@ -207,25 +207,21 @@ TEST(WireCodec, EveryFlippedBitIsRefused) {
   }
 }
 
-// I27: the last release is spoken with as it expects.
-TEST(WireCodec, TheLastReleaseGetsWhatItKnows) {
-  GossipDigest digest;
-  digest.head.layout = LayoutVersion{7};
-  digest.head.wall = {1'700'000'000'000};
-  Bytes old;
-  ASSERT_TRUE(encode_message({RequestId{1}, digest}, old, kMessageBytesMax, kWireVersionOldest));
-  EXPECT_EQ(old.size() + sizeof(std::int64_t), encoded({RequestId{1}, digest}).size());
-  const auto read = decode(old);
-  ASSERT_TRUE(read.has_value() && read->has_value());
-  const GossipHead& head = get_as<GossipDigest>((*read)->body).head;
-  EXPECT_EQ(head.layout, LayoutVersion{7});
-  EXPECT_EQ(head.wall.milliseconds, 0);
-  EXPECT_EQ(first_version_of(digest), kWireVersionOldestReleased);
-  EXPECT_EQ(first_version_of(WriteRequest{.kind = WriteKind::merge}), kWireVersionOldestReleased);
-  EXPECT_EQ(first_version_of(WriteRequest{.kind = WriteKind::operate}), 7);
-  EXPECT_EQ(first_version_of(WriteRequest{.kind = WriteKind::execute}), 9);
-  EXPECT_EQ(first_version_of(WatchRequest{}), 10);
-  EXPECT_EQ(first_version_of(WatchNotice{}), 10);
+// I27: every release can read why it is refused, and nothing else of an older one is read.
+TEST(WireCodec, OnlyTheHandshakeMayBeOlderThanThePreviousRelease) {
+  const auto in_version = [](Body body, int version) {
+    Bytes frame;
+    EXPECT_TRUE(encode_message({RequestId{1}, std::move(body)}, frame, kMessageBytesMax,
+                               static_cast<std::uint8_t>(version)));
+    return frame;
+  };
+  EXPECT_TRUE(decode(in_version(Hello{}, kHandshakeFrameVersion)).has_value());
+  EXPECT_TRUE(
+      decode(in_version(Refusal{{ErrorCode::auth, "no"}, {}}, kHandshakeFrameVersion)).has_value());
+  EXPECT_TRUE(decode(in_version(LayoutRequest{}, kWireVersionOldest)).has_value());
+  for (int version = 0; version < kWireVersionOldest; ++version) {
+    EXPECT_EQ(error_of(in_version(LayoutRequest{}, version)), ErrorCode::version_mismatch);
+  }
 }
 
 TEST(WireCodec, OnlyAPeerThatKnowsTheClusterTimeIsSentIt) {

@@ -41,11 +41,12 @@ TEST(BucketClears, NoOtherChangeMayTouchTheEntries) {
   EXPECT_EQ(next_layout(cleared, cleared.members)->clears, cleared.clears);
 }
 
-TEST(BucketClears, OlderClientsComputeTheSameLinkButElectionsSeeTheDifference) {
+TEST(BucketClears, TheLinkOmitsThemButElectionsSeeTheDifference) {
   const Layout parent = layout_to_clear();
   const Layout cleared = with_clear(parent, {"b"}).value();
-  EXPECT_EQ(digest_of(decode_layout(without_clears(encode_layout(cleared))).value()),
-            successor_of(cleared).parent);
+  Layout bare = cleared;
+  bare.clears = {};
+  EXPECT_EQ(digest_of(bare), successor_of(cleared).parent);
   EXPECT_NE(digest_of(cleared), digest_of(with_clear(parent, {"c"}).value()));
 }
 

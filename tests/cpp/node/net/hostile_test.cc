@@ -7,6 +7,7 @@
 #include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/messages/membership/gossip_messages.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/node/stranger.h"
@@ -33,6 +34,7 @@ class Hostile : public ::testing::Test {
   Hello hello() {
     Hello made;
     made.role = Role::client;
+    made.padding = encode_padding({kWireVersion});
     made.sender = {1, ++strangers_};
     return made;
   }
@@ -262,6 +264,7 @@ TEST(HostileLimits, AReaderThatTakesNothingIsClosed) {
   Hello greeting;
   greeting.role = Role::client;
   greeting.sender = {7, 7};
+  greeting.padding = encode_padding({kWireVersion});
   stranger.send(Message{RequestId{}, greeting});
   ASSERT_TRUE(stranger.receive().has_value());
   // More than the system buffers, and nothing of it is read.

@@ -364,11 +364,47 @@ TEST_F(SecondLinkTest, AClientKeepsTheConnectionThatCarriesItsRequests) {
   EXPECT_EQ(reply(*node), client.get());
 }
 
-TEST_F(SecondLinkTest, AClientMovesToTheConnectionOnWhichAnOlderNodeReplies) {
-  const auto node = side(kA, {.wire_version = 11});
-  const auto client = client_of(*node);
-  dial_by_name(*client, *node);
-  EXPECT_EQ(client->events, (Events{"up n1", "down n1", "up n1"}));
+class ReleasesTest : public LinksTest {
+ protected:
+  static constexpr std::uint8_t kTooOld = kWireVersionOldest - 1;
+
+  /// Why the side that dials gets no link; empty if it gets one.
+  std::string refusal(const NodeId& caller_id, std::uint8_t caller_version,
+                      std::uint8_t node_version) {
+    auto node = side(kA, {.wire_version = node_version});
+    auto caller = side(caller_id, {.wire_version = caller_version});
+    caller->links.set_targets({{kA, node->address}});
+    EXPECT_TRUE(
+        turns_until([&] { return caller->links.is_up(kA) || !caller->dial_failure.empty(); }));
+    const std::string reason = caller->dial_failure;
+    end(caller);
+    end(node);
+    return reason;
+  }
+};
+
+TEST_F(ReleasesTest, ThePreviousReleaseIsAcceptedOnEitherSide) {
+  for (const NodeId& caller : {kB, kClient}) {
+    EXPECT_EQ(refusal(caller, kWireVersionOldest, kWireVersion), "");
+    EXPECT_EQ(refusal(caller, kWireVersion, kWireVersionOldest), "");
+  }
+}
+
+TEST_F(ReleasesTest, AnOlderClientIsToldToUpgrade) {
+  EXPECT_EQ(refusal(kClient, kTooOld, kWireVersion),
+            "refused: the client's release is too old: the node needs 0.5.0 or later; upgrade the "
+            "client");
+}
+
+TEST_F(ReleasesTest, AnOlderNodeIsNamedWithTheRemedyWhoeverDials) {
+  const std::string remedy =
+      " is too old: its peer needs 0.5.0 or later; upgrade the nodes through 0.5.0, or stop "
+      "everything and upgrade";
+  EXPECT_EQ(refusal(kB, kTooOld, kWireVersion), "refused: the release of node 'n2'" + remedy);
+  for (const NodeId& caller : {kB, kClient}) {
+    EXPECT_EQ(refusal(caller, kWireVersion, kTooOld),
+              "refused locally: the release of node 'n1'" + remedy);
+  }
 }
 
 TEST_F(LinksTest, WhoIsNoTargetAnyMoreIsHungUp) {

@@ -6,6 +6,7 @@
 
 #include "dynakv/protocol/messages/client/write_reply.h"
 #include "dynakv/protocol/messages/client/write_request.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
 
 namespace dynakv {
@@ -42,7 +43,9 @@ TEST_F(Join, ANodeWithContactPointsServesByForwardingAndOwnsNothing) {
   EXPECT_EQ(node.encoded_layout().size(), cluster_.nodes[0]->encoded_layout().size());
 
   Stranger client(node.address());
-  client.send(Message{RequestId{}, Hello{.role = Role::client, .sender = {1, 2}}});
+  client.send(Message{
+      RequestId{},
+      Hello{.role = Role::client, .sender = {1, 2}, .padding = encode_padding({kWireVersion})}});
   ASSERT_TRUE(client.receive().has_value());
   WriteRequest write;
   write.head = {"default", "k", node.status().layout, seconds(5), false};
@@ -93,7 +96,9 @@ TEST_F(Join, AMemberThatComesBackAtAnotherPortIsFound) {
   }
   // Clients are told the new address with the layout.
   Stranger client(cluster_.nodes[0]->address());
-  client.send(Message{RequestId{}, Hello{.role = Role::client, .sender = {1, 2}}});
+  client.send(Message{
+      RequestId{},
+      Hello{.role = Role::client, .sender = {1, 2}, .padding = encode_padding({kWireVersion})}});
   ASSERT_TRUE(client.receive().has_value());
   client.send(Message{RequestId{8}, LayoutRequest{}});
   const auto reply = client.receive();

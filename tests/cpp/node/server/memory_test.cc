@@ -9,6 +9,7 @@
 
 #include "dynakv/adapters/rocksdb/rocksdb_store.h"
 #include "dynakv/adapters/system/system_identity.h"
+#include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "dynakv/protocol/messages/repair/recovery_messages.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "tests/cpp/node/stranger.h"
@@ -34,6 +35,7 @@ class Memory : public ::testing::Test {
     auto stranger = std::make_unique<Stranger>(cluster_.nodes[0]->address());
     Hello hello;
     hello.role = role;
+    hello.padding = encode_padding({kWireVersion});
     hello.sender = {9, ++strangers_};
     hello.name = "stranger";
     hello.address = "127.0.0.1:1";

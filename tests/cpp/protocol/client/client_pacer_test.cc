@@ -309,6 +309,9 @@ TEST_F(PacedClient, SendsABurstAsTheNodesTakeIt) {
 }
 
 TEST_F(PacedClient, ManySmallRequestsStayTogether) {
+  (void)begin_writes(9, 100);  // the client reads the clocks of the nodes
+  cluster_.run();
+  sent_ = {};
   holds_back_ = true;
   (void)cluster_.finish(begin_writes(60, 100).back());
   EXPECT_EQ(sent_.total, 60);
@@ -337,9 +340,15 @@ TEST_F(PacedClient, WhatWasNeverSentIsNeverInDoubt) {
 }
 
 TEST_F(PacedClient, ACancelledWriteIsInDoubtOnlyIfItWasSent) {
+  holds_back_ = true;
   const auto operations = begin_writes(100);
-  EXPECT_TRUE(cluster_.client(0).cancel(operations.front()));
-  EXPECT_FALSE(cluster_.client(0).cancel(operations.back()));
+  cluster_.run();
+  const auto is_in_doubt = [&](OperationId operation) {
+    return cluster_.client(0).cancel(operation);
+  };
+  EXPECT_EQ(std::ranges::count_if(operations, is_in_doubt), sent_.total);
+  EXPECT_GT(sent_.total, 0);
+  EXPECT_LT(sent_.total, 50);
 }
 
 // A node that keeps what it is sent and says nothing: what waits for it goes elsewhere.

@@ -5,7 +5,6 @@
 #include "dynakv/protocol/client/retry_budget.h"
 #include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/messages/membership/health_messages.h"
-#include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -114,20 +113,8 @@ TEST(Client, I44ADeleteReturnsToTheFirstOwnerThatItsReadHasLeft) {
   EXPECT_EQ(coordinators, std::vector{first});
 }
 
-/// Writes move only away from nodes that state their wire version.
-void state_wire_versions(CoreCluster& cluster) {
-  for (int i = 0; i < 3; ++i) {
-    Hello hello = cluster.core(i).hello_for(cluster.client(0).id());
-    hello.padding = encode_padding({.wire_version = kHealthSince});
-    Outbox out;
-    cluster.client(0).handle_peer_up(cluster.now, hello, out);
-    cluster.take_effects(cluster.client(0).id(), out);
-  }
-}
-
 TEST(Client, I42AWriteLeavesACoordinatorThatHasLostItsPeers) {
   CoreCluster cluster(3);
-  state_wire_versions(cluster);
   cluster.put(0, "k", "old");
   const NodeId first =
       Ring::build(cluster.layout).preference_list(slot_of(token_of_key("k")), 3)[0];
@@ -150,7 +137,6 @@ TEST(Client, I42AWriteLeavesACoordinatorThatHasLostItsPeers) {
 TEST(Client, ABurstOfLargeWritesAsksEachNodeOnceWhetherItIsAlive) {
   for (const int count : {1, 5, 16, 30, 60}) {
     CoreCluster cluster(3);
-    state_wire_versions(cluster);
     (void)cluster.begin_gets(0, std::vector<Bytes>(64, "k"));  // a busy client sends bursts
     cluster.run();
     const NodeId client = cluster.client(0).id();

@@ -122,12 +122,8 @@ TEST_F(ClusterFormationTest, OtherTermsAreRefusedInClustersOfAnySize) {
   }
 }
 
-TEST_F(ClusterFormationTest, NothingFormsBesideALayoutThatAPeerHasOrMayCompute) {
+TEST_F(ClusterFormationTest, NothingFormsBesideALayoutThatAPeerHas) {
   ASSERT_TRUE(begin(2).has_value());
-  Hello older = state_.hello_of(1);
-  older.padding = encode_padding({.wire_version = 10});
-  greet(older);
-  EXPECT_FALSE(state_.formation.take_layout().has_value());
   Hello formed = state_.hello_of(1);
   formed.cluster = {7, 7};
   greet(formed);

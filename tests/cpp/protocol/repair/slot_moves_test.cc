@@ -668,7 +668,6 @@ TEST_F(SlotMovesTest, ARemovedMemberIsForgottenAndStillCannotReturn) {
     hello.padding = encode_padding({.standing = standing});
     return cluster_.core(0).check_hello(hello).has_value();
   };
-  EXPECT_FALSE(is_admitted(Standing::unknown));
   EXPECT_TRUE(is_admitted(Standing::spare));
   hello.layout = LayoutVersion{to_number(layout().version) + 1};
   EXPECT_TRUE(is_admitted(Standing::joined));

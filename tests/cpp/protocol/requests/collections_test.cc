@@ -177,39 +177,6 @@ TEST_F(Collections, OwnersThatLackLongStretchesConverge) {
   EXPECT_EQ(cluster().node(0).store->written(Space::objects).size(), 600U);
 }
 
-TEST_F(Collections, AreRefusedWhileAMemberRunsAnOlderRelease) {
-  start();
-  const auto greet_as = [this](std::uint8_t version) {
-    for (int node = 0; node < 3; ++node) {
-      Hello hello = cluster().core((node + 1) % 3).hello_for(cluster().id(node));
-      hello.padding = encode_padding({.wire_version = version});
-      Outbox out;
-      cluster().core(node).handle_peer_up(cluster().now, hello, out);
-      cluster().end_step(node, out);
-    }
-  };
-  const auto put = CoreCluster::put_of(item_key("ann", "m"), "v", {}, item_keyspace_of("default"));
-  greet_as(kCollectionsSince - 1);
-  EXPECT_EQ(CoreCluster::error_of(cluster().write(0, put)), ErrorCode::version_mismatch);
-  EXPECT_EQ(CoreCluster::error_of(page({.count_max = 1})), ErrorCode::version_mismatch);
-  EXPECT_EQ(CoreCluster::error_of(cluster().put(0, "plain", "v")), std::nullopt);
-  greet_as(kCollectionsSince);
-  EXPECT_EQ(CoreCluster::error_of(cluster().write(0, put)), std::nullopt);
-}
-
-TEST(CollectionMessages, NoItemIsSentToAnOlderRelease) {
-  const Bytes keyspace = item_keyspace_of("b");
-  for (const Body& body : {Body(WriteRequest{.head = {.bucket = keyspace}}),
-                           Body(ReplicaPut{.envelope = {.bucket = keyspace}}),
-                           Body(HintPut{.envelope = {.bucket = keyspace}}),
-                           Body(RecoveryPage{.records = {{.bucket = keyspace}}}),
-                           Body(LeafPage{.records = {{.bucket = keyspace}}}),
-                           Body(ReapRequest{.items = {{.bucket = keyspace}}})}) {
-    EXPECT_EQ(first_version_of(body), kCollectionsSince) << row_of(body).name;
-  }
-  EXPECT_EQ(first_version_of(ReplicaPut{.envelope = {.bucket = "b"}}), kWireVersionOldestReleased);
-}
-
 TEST(CollectionMessages, NeedTheRightsOfTheirBucket) {
   Layout layout;
   layout.users = {{"reader", {{{Right::read, "inbox"}}, {}}}};

@@ -161,10 +161,12 @@ TEST_F(DynamoPaper, AnyNodeTakesRequestsForAnyKey) {
 TEST_F(DynamoPaper, ANodeOutsideTheTopNForwardsToTheFirstOfThem) {
   const std::vector<int> nodes = walk("k");
   cluster.client_options.prefer = "n" + std::to_string(nodes[4]);
+  cluster.put(0, "k", "first");  // it is repeated, because no clock has been read yet
+  const std::uint64_t forwarded = counter(nodes[4], "forwarded");
   const Reply reply = cluster.put(0, "k", "v");
-  EXPECT_EQ(counter(nodes[4], "forwarded"), 1u);
+  EXPECT_EQ(counter(nodes[4], "forwarded"), forwarded + 1);
   EXPECT_EQ(counter(nodes[4], "writes"), 0u);
-  EXPECT_EQ(counter(nodes[0], "writes"), 1u);
+  EXPECT_EQ(counter(nodes[0], "writes"), 2u);
   EXPECT_EQ(get_as<WriteReply>(reply.outcome).acked.front(), cluster.id(nodes[0]));
 }
 

@@ -99,20 +99,6 @@ TEST_F(ManyGets, WhoIsBehindIsRepairedAndTheReadSeesTheNewestValue) {
   EXPECT_EQ(sent["ReplicaGet"], 0) << "all owners agree again";
 }
 
-TEST_F(ManyGets, AnOwnerOfAnOlderReleaseIsComparedGetByGetAfterTheReply) {
-  start({.r = QuorumSize::count(1)});
-  drops = [&](const NodeId& from, const NodeId& to, const Message& message) {
-    if (!holds_alternative<ReplicaMultiGet>(message.body)) return false;
-    cluster().queue.push_back(
-        {to, from, {message.id, ReplicaError{{ErrorCode::version_mismatch, "old"}}}});
-    return true;
-  };
-  read_all();
-  cluster().run();
-  EXPECT_GT(sent["ReplicaMultiGet"], 0);
-  EXPECT_EQ(sent["ReplicaGet"], 2 * static_cast<int>(keys.size()));
-}
-
 TEST_F(ManyGets, AnOwnerThatIsDownLeavesEachGetToItsOwnQuorum) {
   start();
   cluster().crash(2);

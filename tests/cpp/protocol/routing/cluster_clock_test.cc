@@ -87,7 +87,7 @@ TEST_F(ClusterClockTest, AMajorityIsMoreThanHalfOfAllMembers) {
   EXPECT_EQ(majority_offset({kHourMs, 5, -kHourMs, 0, 9}, 5), 5);
 }
 
-TEST_F(ClusterClockTest, ANonMemberAndAReleaseWithoutAClockHaveNoVote) {
+TEST_F(ClusterClockTest, ANonMemberAndAnAnswerWithoutATimeHaveNoVote) {
   answer(1, kHourMs);
   EXPECT_FALSE(clock.decide(now(kHourMs), false, 3));
   clock.note_answer({9, 1}, {steady, steady, {}});

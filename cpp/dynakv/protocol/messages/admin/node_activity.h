@@ -41,8 +41,6 @@ struct Traffic {
   std::uint64_t bytes_sent = 0;
 };
 
-inline constexpr std::uint8_t kTrafficSince = 13;
-
 struct NodeActivity {
   std::vector<DatabaseReplica> databases;
   /// The busiest first.

@@ -14,8 +14,6 @@
 
 namespace dynakv {
 
-inline constexpr std::uint8_t kHeldObjectsSince = 13;
-
 struct StatusRequest {
   /// Asks also what the node has of this key; without a key, whether it has any of the bucket.
   Bytes bucket;
@@ -75,7 +73,7 @@ struct StatusReply {
   Bytes incomplete_slots;
   /// Of the key that was asked for. Of a bucket: a value, or none.
   KeyHolding holding;
-  /// False if none was requested, and from older nodes.
+  /// False if none was requested.
   bool has_report = false;
   BucketReport report;
   bool has_activity = false;

@@ -18,7 +18,7 @@ struct GetRequest {
   RequestHead head;
   QuorumSize r = QuorumSize::bucket_default();
   ReadRepair read_repair = ReadRepair::bucket_default;
-  /// The reply's object may omit its values. Older nodes send them.
+  /// The reply's object may omit its values.
   bool context_only = false;
   /// Unless empty, the coordinator may reply with the result of this operation (OperationRunner).
   Bytes operation;
@@ -30,8 +30,6 @@ struct GetRequest {
   /// then protects later reads of that size.
   QuorumSize original_r = QuorumSize::all();
 };
-
-inline constexpr std::uint8_t kOriginalQuorumSince = 13;
 
 /// One of many gets. Its id is the one that it would have alone, and it may be answered alone.
 struct SingleGet {

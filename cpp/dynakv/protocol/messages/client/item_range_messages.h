@@ -17,8 +17,6 @@
 
 namespace dynakv {
 
-/// The first wire version that has collections.
-inline constexpr std::uint8_t kCollectionsSince = 7;
 /// The bound just after a sort key is one byte longer than the key.
 inline constexpr std::size_t kSortKeyBoundBytesMax = kSortKeyBytesMax + 1;
 

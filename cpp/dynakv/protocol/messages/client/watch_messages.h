@@ -9,9 +9,6 @@
 
 namespace dynakv {
 
-/// The first wire version that has these messages.
-inline constexpr std::uint8_t kWatchesSince = 10;
-
 /// Registers for the next change of a stored record, in place of an earlier registration with the
 /// same ID. The answer is a WatchNotice, or an ErrorReply: stale_layout, overloaded, auth.
 struct WatchRequest {

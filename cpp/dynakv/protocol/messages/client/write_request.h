@@ -66,9 +66,6 @@ struct WriteRequest {
   bool is_retry() const { return attempt_number(write_id) != 0 && is_numbered; }
 };
 
-inline constexpr std::uint8_t kWriteOrderSince = 13;
-inline constexpr std::uint8_t kNumberedAttemptsSince = 13;
-
 /// How long the request may wait at its proposer, for a lock or a key.
 Duration wait_time_of(const WriteRequest& request);
 

@@ -14,12 +14,10 @@
 
 namespace dynakv {
 
-inline constexpr std::uint8_t kHealthSince = 12;
-inline constexpr std::uint8_t kArrivalRateSince = 13;
 /// More than a jumbo frame.
 inline constexpr std::size_t kProbePaddingBytes = 10'000;
 
-/// It travels in a StatusRequest, so an older node answers it too, with a StatusReply.
+/// It travels in a StatusRequest.
 struct HealthProbe {
   /// By the sender's steady clock.
   Duration sent_at;
@@ -44,7 +42,7 @@ struct HealthReport {
   std::vector<NodeId> unresponsive;
   /// Its requests may be waiting for data that is crossing a link to another datacenter.
   bool awaits_transfer = false;
-  /// One more than LoadLimit::arrival_rate(); zero from an older node.
+  /// One more than LoadLimit::arrival_rate().
   std::uint32_t arrival_rate = 0;
 };
 

@@ -1,9 +1,10 @@
 #include "dynakv/protocol/messages/membership/hello_padding.h"
 
 #include <algorithm>
+#include <string>
 
 #include "dynakv/base/byte_io.h"
-#include "dynakv/protocol/messages/membership/hello_messages.h"
+#include "dynakv/protocol/messages/wire_version.h"
 
 namespace dynakv {
 
@@ -40,14 +41,23 @@ HelloPadding decode_padding(BytesView padding) {
   }
   said.first_cluster = Bytes(in.string());
   said.disk = {in.varint(), in.varint()};
+  said.standing = static_cast<Standing>(in.fixed<std::uint8_t>());
   if (!in.ok()) return {said.wire_version, said.login};
-  if (!in.at_end()) said.standing = static_cast<Standing>(in.fixed<std::uint8_t>());
   return said;
 }
 
-bool has_crossed_wire(BytesView padding) {
-  const HelloPadding said = decode_padding(padding);
-  return !padding.empty() && (said.wire_version != 0 || said.standing == Standing::unknown);
+Status check_release(const Hello& hello) {
+  if (decode_padding(hello.padding).wire_version >= kWireVersionOldest) return {};
+  const std::string oldest = kOldestRelease;
+  // Both sides show the text, so it says "this" of neither.
+  if (hello.role == Role::client) {
+    return fail(ErrorCode::version_mismatch, "the client's release is too old: the node needs " +
+                                                 oldest + " or later; upgrade the client");
+  }
+  return fail(ErrorCode::version_mismatch, "the release of node '" + printable(hello.name) +
+                                               "' is too old: its peer needs " + oldest +
+                                               " or later; upgrade the nodes through " + oldest +
+                                               ", or stop everything and upgrade");
 }
 
 }  // namespace dynakv

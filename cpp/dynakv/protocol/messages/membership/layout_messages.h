@@ -14,9 +14,6 @@
 
 namespace dynakv {
 
-/// The first wire version whose nodes and clients can read Layout::clears.
-inline constexpr std::uint8_t kClearsSince = 6;
-
 /// The order of the proposers' tries. No two are equal.
 struct Ballot {
   /// It goes before all that are not, and every member must agree to it.

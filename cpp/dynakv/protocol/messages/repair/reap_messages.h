@@ -13,12 +13,10 @@ namespace dynakv {
 /// What Reaper asks of every member, one after the other.
 enum class ReapStage : std::uint8_t { ask = 0, seal = 1, drop = 2 };
 
-inline constexpr std::uint8_t kSharedBucketsSince = 13;
-
 /// An object that shows nothing any more: a tombstone, or values whose lifetime has ended. Or one
 /// that lives on, with a context that is longer than it need be.
 struct ReapItem {
-  /// From kSharedBucketsSince on, empty in a request if it is that of the item before.
+  /// Empty in a request if it is that of the item before.
   Bytes bucket;
   Bytes key;
   /// digest_of_object().

@@ -8,9 +8,6 @@
 
 namespace dynakv {
 
-/// The first wire version that has these messages.
-inline constexpr std::uint8_t kPeerCallsSince = 10;
-
 struct PeerCall {
   Bytes payload;
 };

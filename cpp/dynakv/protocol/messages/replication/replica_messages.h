@@ -65,8 +65,6 @@ struct HintPut {
   bool is_needed = false;
 };
 
-inline constexpr std::uint8_t kNeededHintsSince = 13;
-
 /// Coordinator to a fallback: what do you hold for these owners? Answered with a ReplicaGetReply;
 /// an empty one never shows that the key is absent (B34).
 struct HintGet {

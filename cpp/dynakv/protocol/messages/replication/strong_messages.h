@@ -11,9 +11,6 @@
 
 namespace dynakv {
 
-/// The first wire version that has strong buckets.
-inline constexpr std::uint8_t kStrongBucketsSince = 10;
-
 enum class AskKind : std::uint8_t {
   /// Promise the ballot for the slot, and report the partition's head.
   open = 0,
@@ -90,8 +87,7 @@ struct EffectsRun {
 
 /// Asks for the records of one partition that changed after `since`, beginning with the head.
 struct PartitionPageRequest {
-  /// Its key is the head's. Without a bucket, it asks only for the marks of all large partitions,
-  /// which release 0.2.0 refuses.
+  /// Its key is the head's. Without a bucket, it asks only for the marks of all large partitions.
   Envelope envelope;
   strong::Stamp since = 0;
   /// StrongPage::next of the previous page.

@@ -1,7 +1,7 @@
 // Turns ReplicaPut messages into a ReplicaMultiPut, and back.
 //
-// A batch only saves work for each message. A node that cannot take it as a whole, because it is
-// older or has another layout, gets its writes one by one.
+// A batch only saves work for each message. A node that cannot take it as a whole, because it has
+// another layout, gets its writes one by one.
 #pragma once
 
 #include <cstddef>

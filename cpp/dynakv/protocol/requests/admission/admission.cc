@@ -22,11 +22,6 @@
 namespace dynakv {
 namespace {
 
-/// A proposer of an earlier wire version runs no operation on a partition whose head, with its
-/// value and receipts, has 4 MiB.
-constexpr std::uint8_t kLargeStrongValuesSince = 11;
-constexpr std::size_t kOlderStrongValueBytesMax = (4U << 20) - (64U << 10);
-
 /// Whether the first owner in the sender's datacenter orders the write, and not the first of all.
 bool stays_in_datacenter(const WriteRequest& write, const BucketProperties& bucket) {
   if (is_typed_write(write, bucket.kind)) {
@@ -109,9 +104,6 @@ Status Admission::decide(const NodeId& from, Message& message, const InFlight& i
       {from, message.id}, head.bucket, 1, write != nullptr ? write->value.size() : 0};
   if (Status good = check_head(head, demand, in_flight); !good) return good;
   if (const BucketProperties* bucket = view_.strong_properties_of(head.bucket)) {
-    if (write != nullptr) {
-      if (Status fits = check_strong_value(*write, *bucket); !fits) return fits;
-    }
     return route_strong(in_flight.at, head, write, *bucket, admitted);
   }
   if (write != nullptr && (needs_strong_bucket(kind) || write->is_read_only)) {
@@ -278,19 +270,6 @@ Status Admission::check_head(RequestHead& head, const LoadLimit::Demand& demand,
   return {};
 }
 
-Status Admission::check_strong_value(const WriteRequest& write,
-                                     const BucketProperties& bucket) const {
-  const bool is_in_head = !bucket.is_single_partition && !is_item_keyspace(write.head.bucket);
-  if (!is_in_head || write.value.size() <= kOlderStrongValueBytesMax) return {};
-  if (const NodeId node = view_.member_before(kLargeStrongValuesSince); !node.is_nil()) {
-    return fail(ErrorCode::value_too_large,
-                "node " + name_in(&view_.layout(), node) +
-                    " runs an older release that cannot serve a value of about 4 MiB or more in a "
-                    "strong bucket; upgrade all nodes first");
-  }
-  return {};
-}
-
 Status Admission::check_collections(BytesView keyspace) const {
   const KindTraits kind = traits_of(view_.layout().properties_of(keyspace).kind);
   if (!kind.is_reaped) {
@@ -299,12 +278,6 @@ Status Admission::check_collections(BytesView keyspace) const {
                     std::string(kind.name) +
                     "', which never removes tombstones, so it cannot hold collections; use a "
                     "bucket with another conflict policy");
-  }
-  if (const NodeId node = view_.member_before(kCollectionsSince); !node.is_nil()) {
-    return fail(ErrorCode::version_mismatch,
-                "node " + name_in(&view_.layout(), node) +
-                    " runs an older release that does not support collections; upgrade all nodes "
-                    "first");
   }
   return {};
 }

@@ -102,9 +102,7 @@ class Admission final : public Machine {
   Status route_strong(Instant now, const RequestHead& head, const WriteRequest* write,
                       const BucketProperties& bucket, std::optional<Admitted>& admitted);
   Status check_head(RequestHead& head, const LoadLimit::Demand& demand, const InFlight& in_flight);
-  /// Whether every member could propose for the key afterwards.
-  Status check_strong_value(const WriteRequest& write, const BucketProperties& bucket) const;
-  /// Whether the bucket and all members support collections.
+  /// Whether the bucket can hold collections.
   [[gnu::noinline]] Status check_collections(BytesView keyspace) const;
 
   const Identity& identity_;

@@ -141,16 +141,10 @@ void MultiGetCoordinator::handle_message(Now now, const Origin& from,
   advance(now, at, out);
 }
 
-void MultiGetCoordinator::handle_message(Now now, const Origin& from, const ReplicaError& error,
+void MultiGetCoordinator::handle_message(Now now, const Origin& from, const ReplicaError&,
                                          Outbox& out) {
   const auto at = in_flight_.find(from.request);
   if (at == in_flight_.end()) return;
-  Flight& flight = at->second;
-  const auto question = question_to(from.node, flight);
-  // An owner of an older release answers only single gets, so only those can repair it.
-  if (error.error.code == ErrorCode::version_mismatch && question != flight.questions.end()) {
-    for (const std::uint32_t place : question->gets) leave_alone(now, flight, flight.gets[place]);
-  }
   give_up(now, at, from.node, out);
 }
 

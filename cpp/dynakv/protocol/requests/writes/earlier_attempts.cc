@@ -13,8 +13,7 @@ namespace {
 bool includes_attempt(const Object& object, const StoredAttempt& attempt) {
   if (!attempt.is_known() || canary(Canary::replaced_attempt_runs_again)) return false;
   if (is_causal(object.kind())) return object.context().covers(attempt.dot);
-  // The notice of an older node has no timestamp.
-  if (object.siblings().empty() || attempt.written_at == HybridTime{}) return false;
+  if (object.siblings().empty()) return false;
   const Sibling& stored = object.siblings().front();
   return std::tie(stored.payload.written_at, stored.dot) >=
          std::tie(attempt.written_at, attempt.dot);

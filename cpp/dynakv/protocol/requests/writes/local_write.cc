@@ -17,8 +17,6 @@
 namespace dynakv {
 namespace {
 
-constexpr std::uint8_t kHiddenPeriodsSince = 13;
-
 /// A register's timestamp; the lowest one if it was never written.
 HybridTime newest_stamp(const Object& object) {
   return object.siblings().empty() ? HybridTime{} : object.siblings().front().payload.written_at;
@@ -115,11 +113,7 @@ Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& n
   }
   Dot last;
   const WriteEvent event{request, request.context, [&] { return last = next_dot(); }};
-  std::optional<std::int64_t> erasable_until_ms;
-  // An older node would show hidden entries that have a new deadline beside them.
-  if (needs_->view.member_before(kHiddenPeriodsSince).is_nil()) {
-    erasable_until_ms = base ? base->erasable_until_ms : 0;
-  }
+  const std::int64_t erasable_until_ms = base ? base->erasable_until_ms : 0;
   auto results = apply_typed_write(now, event, erasable_until_ms, needs_->operations, object);
   if (!results) {
     if (results.error().code == ErrorCode::condition_failed) keep_unmet(now, object);

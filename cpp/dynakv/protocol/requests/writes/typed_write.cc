@@ -111,7 +111,7 @@ std::vector<std::uint64_t> results_of_adopted(const WriteRequest& request,
 }
 
 Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& event,
-                                                   std::optional<std::int64_t> erasable_until_ms,
+                                                   std::int64_t erasable_until_ms,
                                                    const OperationRunner& runner, Object& object) {
   const WriteRequest& request = event.request;
   const bool clears_only_seen =

@@ -48,7 +48,7 @@ std::vector<std::uint64_t> results_of_adopted(const WriteRequest& request,
 
 /// Applies the request to the object. Errors: those of apply_operation() and of the runner.
 Result<OperationRunner::Written> apply_typed_write(Now now, const WriteEvent& event,
-                                                   std::optional<std::int64_t> erasable_until_ms,
+                                                   std::int64_t erasable_until_ms,
                                                    const OperationRunner& runner, Object& object);
 
 }  // namespace dynakv

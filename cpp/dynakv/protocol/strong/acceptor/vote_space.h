@@ -26,9 +26,8 @@ bool has_space_for_vote(const Shared& shared, const ProposedHead& proposed);
 bool has_space_for_quorum(const Shared& shared, const Voters& voters);
 
 bool needs_probe(const Shared& shared, const Voters& voters, const ProposedHead& proposed);
-/// The `stamp` of a confirmation: one more than the largest head that this owner would store. An
-/// older release answers zero, which sets no limit.
+/// The `stamp` of a confirmation: one more than the largest head that this owner would store.
 Stamp answer_probe(const Shared& shared);
-inline bool passes_probe(Stamp answer, std::size_t bytes) { return answer == 0 || bytes < answer; }
+inline bool passes_probe(Stamp answer, std::size_t bytes) { return bytes < answer; }
 
 }  // namespace dynakv::strong
