@@ -320,6 +320,7 @@ void ClientSession::begin(Now now, PendingOperation& pending, Outbox& out) {
 }
 
 void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
+  pending.waits_for_layout = false;
   if (auto error = StrongRequests::why_not_retry(view_, pending)) {
     return finish(pending, std::move(*error), out);
   }
@@ -383,6 +384,7 @@ void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out
   pending.attempt_deadline = pending.deadline;
   pending.asks_clock = false;
   pending.stored = {};
+  pending.queued_kib = 0;
   pending.may_move = !pending.is_strong && pending.has_key() &&
                      retry_policy_.may_try_again(pending) && view_.layout().members.size() > 1;
   // Another owner may still reach a full quorum.
@@ -447,7 +449,7 @@ void ClientSession::wait_and_retry(Now now, PendingOperation& pending, Duration 
 void ClientSession::retry_under_layout(Now now, Outbox& out) {
   sessions_.follow_clears();
   for (auto& [operation, pending] : operations_) {
-    if (pending.attempts > 0 || pending.waits_for_layout || pending.has_asked_owners) {
+    if (pending.layout != LayoutVersion{}) {
       const ReadOrigin sent{pending.hashes.bucket_hash, pending.layout};
       if (view_.has_layout() && sessions_.is_outdated(sent)) pending.seen_before = {};
     }

@@ -24,6 +24,7 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
       !view_.has_layout()) {
     return false;
   }
+  pending.may_move = pending.accepts_one_owner = false;
   GetRequest request = pending.make_get_request(now.steady, view_.version());
   Route route = view_.route_to(pending.key(), request.head.mode);
   const QuorumSize r = r_of(request, route.bucket);
