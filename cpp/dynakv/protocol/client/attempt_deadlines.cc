@@ -40,46 +40,50 @@ void AttemptDeadlines::handle_peer_down(const NodeId& node) {
 void AttemptDeadlines::prepare(Now now, PendingOperation& pending, std::size_t queued_bytes,
                                Outbox& out) {
   const auto& write = std::get<WriteOperation>(pending.what);
-  Node* node = nodes_.find(pending.target);
-  pending.may_move = node != nullptr && write.kind != WriteKind::merge;
-  if (!pending.may_move) return;
+  Node* node = nodes_.find(pending.attempt.target);
+  pending.attempt.may_move = node != nullptr && write.kind != WriteKind::merge;
+  if (!pending.attempt.may_move) return;
   const Duration left = pending.deadline - now.steady;
   const Duration small_time = std::max(base_ + node->round_trip * kAttemptMargin,
                                        std::min(write_time_ * kAttemptMargin, left / 2));
   // Without the time for a second attempt, a short deadline could only waste the first.
-  pending.may_move = left > small_time * 5 / 4 + node->round_trip * kAttemptMargin;
-  if (!pending.may_move) return refresh_clock(now.steady, pending.target, *node, out);
+  pending.attempt.may_move = left > small_time * 5 / 4 + node->round_trip * kAttemptMargin;
+  if (!pending.attempt.may_move)
+    return refresh_clock(now.steady, pending.attempt.target, *node, out);
   if (node->is_local && now.steady >= node->refresh_at) {
-    note_clock(now.steady, pending.target, ClockReading::of(now));
+    note_clock(now.steady, pending.attempt.target, ClockReading::of(now));
   }
   const std::size_t bytes = queued_bytes + write.value.size();
-  pending.queued_kib = bytes > kUnmeasuredBytesMax ? static_cast<std::uint32_t>(bytes >> 10) : 0;
+  pending.attempt.queued_kib =
+      bytes > kUnmeasuredBytesMax ? static_cast<std::uint32_t>(bytes >> 10) : 0;
   // Such an attempt gets a distant deadline, so the node must first show that it is alive. Any
   // answer since the write's first probe counts, because each may send the write to another node.
-  const bool is_unmeasured = pending.queued_kib != 0 && !node->time_per_kib;
-  const bool is_alive = pending.answered_by == pending.target ||
+  const bool is_unmeasured = pending.attempt.queued_kib != 0 && !node->time_per_kib;
+  const bool is_alive = pending.answered_by == pending.attempt.target ||
                         (node->read_at && *node->read_at >= pending.first_probe_at);
-  pending.asks_clock = !node->read_at || now.steady - *node->read_at > small_time * kClockAgeMax ||
-                       (is_unmeasured && !is_alive);
-  if (pending.asks_clock) {
+  pending.attempt.asks_clock = !node->read_at ||
+                               now.steady - *node->read_at > small_time * kClockAgeMax ||
+                               (is_unmeasured && !is_alive);
+  if (pending.attempt.asks_clock) {
     pending.first_probe_at = std::min(pending.first_probe_at, now.steady);
     return;
   }
-  refresh_clock(now.steady, pending.target, *node, out);
-  const Duration transfer = node->time_per_kib.value_or(kUnmeasuredTimePerKib) * pending.queued_kib;
+  refresh_clock(now.steady, pending.attempt.target, *node, out);
+  const Duration transfer =
+      node->time_per_kib.value_or(kUnmeasuredTimePerKib) * pending.attempt.queued_kib;
   Duration time = small_time + transfer * kAttemptMargin;
-  if (pending.answered_by == pending.target) {
+  if (pending.answered_by == pending.attempt.target) {
     time = std::max(time, pending.answered_in * kExpiredAttemptFactor);
   }
-  pending.attempt_deadline = std::min(now.steady + time, pending.deadline);
+  pending.attempt.deadline = std::min(now.steady + time, pending.deadline);
 }
 
 void AttemptDeadlines::prepare_strong(Instant now, PendingOperation& pending) {
   const auto& write = std::get<WriteOperation>(pending.what);
   if (write.value.size() <= kUnmeasuredBytesMax || write.is_read_only) return;
-  const Node* node = nodes_.find(pending.target);
-  pending.asks_clock = node != nullptr && !node->is_local &&
-                       (!node->read_at || now - *node->read_at > pending.deadline - now);
+  const Node* node = nodes_.find(pending.attempt.target);
+  pending.attempt.asks_clock = node != nullptr && !node->is_local &&
+                               (!node->read_at || now - *node->read_at > pending.deadline - now);
 }
 
 void AttemptDeadlines::refresh_clock(Instant now, const NodeId& id, Node& node, Outbox& out) const {
@@ -106,8 +110,8 @@ void AttemptDeadlines::note_report(Instant now, const NodeId& node, const Health
 }
 
 void AttemptDeadlines::note_transfer(Instant now, const PendingOperation& pending) {
-  if (Node* node = nodes_.find(pending.target)) {
-    node->time_per_kib = (now - pending.sent_at) / pending.queued_kib;
+  if (Node* node = nodes_.find(pending.attempt.target)) {
+    node->time_per_kib = (now - pending.attempt.sent_at) / pending.attempt.queued_kib;
   }
 }
 

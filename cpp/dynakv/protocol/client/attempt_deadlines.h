@@ -26,7 +26,7 @@ class AttemptDeadlines {
   void set_local(const NodeId& node);
   void handle_peer_down(const NodeId& node);
 
-  /// Sets `may_move`, `attempt_deadline` and `asks_clock` for an attempt at `pending.target`.
+  /// Sets `may_move`, `deadline` and `asks_clock` of the new attempt.
   /// `queued_bytes` are the values in flight to that node. REQUIRES: it is a write, and not strong.
   void prepare(Now now, PendingOperation& pending, std::size_t queued_bytes, Outbox& out);
   /// A large strong write asks for a missing clock reading first, or it would be sent twice.
@@ -34,8 +34,8 @@ class AttemptDeadlines {
   void note_clock(Instant now, const NodeId& node, const ClockReading& clock);
   void note_report(Instant now, const NodeId& node, const HealthReport& report);
   void note_acknowledged(Instant now, const PendingOperation& pending) {
-    if (pending.queued_kib != 0) return note_transfer(now, pending);
-    if (!pending.is_strong) write_time_ = (write_time_ * 3 + (now - pending.sent_at)) / 4;
+    if (pending.attempt.queued_kib != 0) return note_transfer(now, pending);
+    if (!pending.is_strong) write_time_ = (write_time_ * 3 + (now - pending.attempt.sent_at)) / 4;
   }
 
   const PeerClocks& clocks() const { return clocks_; }

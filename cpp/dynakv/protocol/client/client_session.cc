@@ -141,11 +141,10 @@ void ClientSession::withdraw(Now now, OperationId id, Outbox& out) {
   const auto at = operations_.find(id);
   if (at == operations_.end()) return;
   PendingOperation& pending = at->second;
-  if (!StrongRequests::withdraw(pending) || pending.target.is_nil()) return;
+  if (!StrongRequests::withdraw(pending) || pending.awaited != Awaited::answer) return;
   // As a retry it leaves a receipt, which also stops an attempt that waits at an earlier proposer.
   pending.maybe_applied = pending.changes_data();
-  requests_.erase(pending.request);
-  pending.target = {};
+  stop_waiting(pending);
   attempt(now, pending, out);
 }
 
@@ -186,8 +185,8 @@ void ClientSession::handle_peer_up(Now now, const Hello& hello, Outbox& out) {
   arm_health_timer(now, out);
   // Operations that found nobody to talk to go on at once.
   for (auto& [id, pending] : operations_) {
-    if (pending.attempts > 0 || !pending.retry_at) continue;
-    retries_.remove(*std::exchange(pending.retry_at, std::nullopt), as_request(id));
+    if (pending.attempt_count > 0 || !pending.has_retry_time()) continue;
+    stop_waiting(pending);
     attempt(now, pending, out);
   }
 }
@@ -203,7 +202,9 @@ void ClientSession::handle_peer_down(Now now, const NodeId& node, Outbox& out) {
   }
   for (auto at = operations_.begin(); at != operations_.end();) {
     PendingOperation& pending = (at++)->second;
-    if (pending.target == node) handle_lost_target(now, pending, out);
+    if (pending.awaited != Awaited::answer || pending.attempt.target != node) continue;
+    stop_waiting(pending);
+    follow(now, pending, retry_policy_.after_lost_connection(now.steady, pending), out);
   }
   place_again(now, line, out);
 }
@@ -254,9 +255,9 @@ void ClientSession::handle_notice(Now now, const NodeId& from, const Body& body)
     const OperationId* operation = requests_.get(notice->request);
     if (operation == nullptr) return;
     PendingOperation& pending = operations_.at(*operation);
-    pending.stored = notice->stored;
+    pending.attempt.stored = notice->stored;
     // The node applies an attempt only once.
-    pending.attempt_deadline = std::min(pending.attempt_deadline, now.steady);
+    pending.attempt.deadline = std::min(pending.attempt.deadline, now.steady);
   }
 }
 
@@ -267,7 +268,8 @@ void ClientSession::handle_timer(Now now, TimerId timer, Outbox& out) {
     for (const RequestId id : retries_.take_expired(now.steady, out)) {
       const auto at = operations_.find(as_operation(id));
       if (at == operations_.end()) continue;
-      at->second.retry_at.reset();
+      DYNAKV_CHECK(at->second.has_retry_time());
+      at->second.awaited = Awaited::nothing;
       attempt(now, at->second, out);
     }
     return;
@@ -276,7 +278,8 @@ void ClientSession::handle_timer(Now now, TimerId timer, Outbox& out) {
     const auto at = operations_.find(as_operation(id));
     if (at == operations_.end()) continue;
     PendingOperation& pending = at->second;
-    pending.write_deadline ? skip_read(now, pending, out) : finish_at_deadline(pending, out);
+    pending.prior_read.is_optional() ? skip_read(now, pending, out)
+                                     : finish_at_deadline(pending, out);
   }
 }
 
@@ -308,10 +311,7 @@ void ClientSession::begin(Now now, PendingOperation& pending, Outbox& out) {
   if (const Status good = check_new(pending, timeout); !good) {
     return finish(pending, refused(good.error()), out);
   }
-  pending.deadline = now.steady + timeout;
-  if (pending.write_deadline) {
-    pending.write_deadline = std::exchange(pending.deadline, now.steady + timeout / 2);
-  }
+  pending.deadline = pending.prior_read.first_deadline(now.steady, timeout);
   deadlines_.add(pending.deadline, as_request(pending.operation), out);
   retry_policy_.note_request();
   selector_.note_started(operations_.size());
@@ -320,7 +320,7 @@ void ClientSession::begin(Now now, PendingOperation& pending, Outbox& out) {
 }
 
 void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
-  pending.waits_for_layout = false;
+  DYNAKV_CHECK(pending.awaited == Awaited::nothing);
   if (auto error = StrongRequests::why_not_retry(view_, pending)) {
     return finish(pending, std::move(*error), out);
   }
@@ -328,28 +328,25 @@ void ClientSession::attempt(Now now, PendingOperation& pending, Outbox& out) {
     return finish(pending, refused(fits.error()), out);
   }
   pending.enforce_context(view_);
-  pending.defer_overwrite(view_);
+  pending.begin_prior_read(view_);
   strong_.prepare(view_, pending);
   if (pending.sequence != 0 && pending.deadline - now.steady > strong::kRetryTimeMax) {
     move_deadline(pending, now.steady + strong::kRetryTimeMax, out);
   }
   if (options_.prefer.empty() && direct_reads_.try_start(now, pending, out)) return;
-  pending.target = selector_.choose(now, pending);
-  sometimes(Sometimes::client_found_nobody, pending.target.is_nil());
-  if (pending.target.is_nil()) {
-    // No node is connected, but one may come back before the deadline.
-    return wait_and_retry(now, pending, options_.retry_pause, out);
-  }
+  const NodeId target = selector_.choose(now, pending);
+  sometimes(Sometimes::client_found_nobody, target.is_nil());
+  // No node is connected, but one may come back before the deadline.
+  if (target.is_nil()) return wait_and_retry(now, pending, options_.retry_pause, out);
   // A question after a node's status is small, and may be about its load. Nor has the pacer a place
   // for scans, which come one after the other.
   const auto* write = std::get_if<WriteOperation>(&pending.what);
-  if (!pending.has_key() || pacer_.has_room(pending.target) || StrongRequests::may_wait(pending) ||
-      pacer_.lets_pass(pending.target, write != nullptr ? write->value.size() : 0, pending.scope)) {
-    return send_request(now, pending, out);
+  if (!pending.has_key() || pacer_.has_room(target) || StrongRequests::may_wait(pending) ||
+      pacer_.lets_pass(target, write != nullptr ? write->value.size() : 0, pending.scope)) {
+    return send_request(now, pending, target, out);
   }
-  pacer_.line_up(std::exchange(pending.target, NodeId{}),
-                 {pending.operation, now.steady, pending.deadline, pending.scope});
-  pending.waits_in_line = true;
+  pacer_.line_up(target, {pending.operation, now.steady, pending.deadline, pending.scope});
+  pending.awaited = Awaited::turn;
 }
 
 void ClientSession::move_deadline(PendingOperation& pending, Instant deadline, Outbox& out) {
@@ -357,74 +354,73 @@ void ClientSession::move_deadline(PendingOperation& pending, Instant deadline, O
   deadlines_.add(deadline, as_request(pending.operation), out);
 }
 
-void ClientSession::resume_write(Now now, PendingOperation& pending, const Context& read,
-                                 Outbox& out) {
-  DYNAKV_CHECK(pending.deferred_write != nullptr);
-  if (const auto end = std::exchange(pending.write_deadline, {})) move_deadline(pending, *end, out);
-  pending.target = {};
-  pending.resume_overwrite(read);
+void ClientSession::resume_write(Now now, PendingOperation& pending,
+                                 const ReadThenWrite::Found& found, Outbox& out) {
+  if (const auto deadline = pending.end_prior_read(found)) move_deadline(pending, *deadline, out);
   attempt(now, pending, out);
 }
 
 void ClientSession::skip_read(Now now, PendingOperation& pending, Outbox& out) {
-  drop_attempt(pending);
-  pending.retry_at.reset();
+  stop_waiting(pending);
   pending.failed_targets.clear();
-  pending.waits_in_line = pending.waits_for_layout = false;
-  pending.has_read_sloppily = true;
   resume_write(now, pending, {}, out);
 }
 
-void ClientSession::send_request(Now now, PendingOperation& pending, Outbox& out) {
-  if (pending.attempts > 0) retry_policy_.note_retry();
-  ++pending.attempts;
-  pending.sent_at = now.steady;
-  const LayoutVersion last_layout = std::exchange(pending.layout, view_.version());
-  const bool may_wait = pending.is_strong && StrongRequests::may_wait(pending);
-  pending.attempt_deadline = pending.deadline;
-  pending.asks_clock = false;
-  pending.stored = {};
-  pending.queued_kib = 0;
-  pending.may_move = !pending.is_strong && pending.has_key() &&
-                     retry_policy_.may_try_again(pending) && view_.layout().members.size() > 1;
+void ClientSession::send_request(Now now, PendingOperation& pending, const NodeId& target,
+                                 Outbox& out) {
+  if (pending.attempt_count > 0) retry_policy_.note_retry();
+  ++pending.attempt_count;
+  const LayoutVersion last_layout = pending.attempt.layout;
+  ClientAttempt& sent = pending.attempt;
+  sent = {.request = request_ids_.next(),
+          .target = target,
+          .layout = view_.version(),
+          .sent_at = now.steady,
+          .deadline = pending.deadline,
+          .may_move = !pending.is_strong && pending.has_key() &&
+                      retry_policy_.may_try_again(pending) && view_.layout().members.size() > 1};
   // Another owner may still reach a full quorum.
-  pending.accepts_one_owner =
-      pending.may_read_one_owner() && !pending.is_strong &&
-      (!pending.may_move || !selector_.has_other_owner(now.steady, pending));
+  sent.accepts_one_owner = pending.may_read_one_owner() && !pending.is_strong &&
+                           (!sent.may_move || !selector_.has_other_owner(now.steady, pending));
   sometimes(Sometimes::client_tried_second_owner, !pending.failed_targets.empty());
-  pending.request = request_ids_.next();
-  requests_.add(pending.request, pending.operation);
-  if (const auto* write = std::get_if<WriteOperation>(&pending.what);
-      write != nullptr && !may_wait) {
-    if (!pending.maybe_applied) {
-      pending.is_numbered = !pending.is_strong && write->kind != WriteKind::merge;
-    }
-    if (last_layout != LayoutVersion{} &&
-        sessions_.is_outdated({pending.hashes.bucket_hash, last_layout})) {
-      pending.disown_attempts();
-    }
-    pending.skips_sick_owners =
-        !health_.sick().empty() && !pending.is_strong && selector_.skips_sick_owners(pending);
-    if (pending.may_move) {
-      attempts_.prepare(now, pending, pacer_.written_bytes(pending.target), out);
-    } else if (pending.is_strong) {
-      attempts_.prepare_strong(now.steady, pending);
-    }
-    pacer_.note_write_sent(pending.target, pending.request, {now.steady, pending.deadline},
-                           pending.asks_clock ? 0 : write->value.size(),
-                           pending.is_interpreted() && write->dependence == Dependence::majority);
-  } else if (std::holds_alternative<GetOperation>(pending.what)) {
-    pacer_.note_read_sent(pending.target, pending.request, {now.steady, pending.deadline});
+  requests_.add(sent.request, pending.operation);
+  pending.awaited = Awaited::answer;
+  const bool is_get = std::holds_alternative<GetOperation>(pending.what);
+  if (is_get) {
+    pacer_.note_read_sent(target, sent.request, {now.steady, pending.deadline});
+  } else if (std::holds_alternative<WriteOperation>(pending.what) &&
+             !(pending.is_strong && StrongRequests::may_wait(pending))) {
+    prepare_write(now, pending, last_layout, out);
   }
-  if (pending.asks_clock) {
-    return out.send(pending.target, pending.request, NodeHealth::make_probe(now.steady));
-  }
-  if (pending.is_strong && !std::holds_alternative<GetOperation>(pending.what)) {
-    return out.send(pending.target, pending.request,
+  if (sent.asks_clock) return out.send(target, sent.request, NodeHealth::make_probe(now.steady));
+  if (pending.is_strong && !is_get) {
+    return out.send(target, sent.request,
                     strong_.make_request(now.steady, view_, attempts_.clocks(), pending));
   }
-  out.send(pending.target, pending.request,
-           pending.make_request(now.steady, view_, attempts_.clocks()));
+  out.send(target, sent.request, pending.make_request(now.steady, view_, attempts_.clocks()));
+}
+
+inline void ClientSession::prepare_write(Now now, PendingOperation& pending,
+                                         LayoutVersion last_layout, Outbox& out) {
+  const auto& write = *std::get_if<WriteOperation>(&pending.what);
+  ClientAttempt& sent = pending.attempt;
+  if (!pending.maybe_applied) {
+    pending.is_numbered = !pending.is_strong && write.kind != WriteKind::merge;
+  }
+  if (last_layout != LayoutVersion{} &&
+      sessions_.is_outdated({pending.hashes.bucket_hash, last_layout})) {
+    pending.disown_attempts();
+  }
+  sent.skips_sick_owners =
+      !health_.sick().empty() && !pending.is_strong && selector_.skips_sick_owners(pending);
+  if (sent.may_move) {
+    attempts_.prepare(now, pending, pacer_.written_bytes(sent.target), out);
+  } else if (pending.is_strong) {
+    attempts_.prepare_strong(now.steady, pending);
+  }
+  pacer_.note_write_sent(sent.target, sent.request, {now.steady, pending.deadline},
+                         sent.asks_clock ? 0 : write.value.size(),
+                         pending.is_interpreted() && write.dependence == Dependence::majority);
 }
 
 void ClientSession::send_waiting(Now now, const NodeId& node, Outbox& out) {
@@ -434,35 +430,37 @@ void ClientSession::send_waiting(Now now, const NodeId& node, Outbox& out) {
 void ClientSession::place_again(Now now, const std::vector<OperationId>& line, Outbox& out) {
   for (const OperationId operation : line) {
     const auto at = operations_.find(operation);
-    if (at == operations_.end() || !std::exchange(at->second.waits_in_line, false)) continue;
+    if (at == operations_.end() || at->second.awaited != Awaited::turn) continue;
+    stop_waiting(at->second);
     attempt(now, at->second, out);
   }
 }
 
 void ClientSession::wait_and_retry(Now now, PendingOperation& pending, Duration pause,
                                    Outbox& out) {
-  pending.target = {};
+  DYNAKV_CHECK(pending.awaited == Awaited::nothing);
+  pending.awaited = Awaited::pause;
   pending.retry_at = now.steady + pause;
-  retries_.add(*pending.retry_at, as_request(pending.operation), out);
+  retries_.add(pending.retry_at, as_request(pending.operation), out);
 }
 
 void ClientSession::retry_under_layout(Now now, Outbox& out) {
   sessions_.follow_clears();
   for (auto& [operation, pending] : operations_) {
-    if (pending.layout != LayoutVersion{}) {
-      const ReadOrigin sent{pending.hashes.bucket_hash, pending.layout};
+    if (pending.attempt.layout != LayoutVersion{}) {
+      const ReadOrigin sent{pending.hashes.bucket_hash, pending.attempt.layout};
       if (view_.has_layout() && sessions_.is_outdated(sent)) pending.seen_before = {};
     }
-    if (!std::exchange(pending.waits_for_layout, false) || !pending.retry_at) continue;
-    retries_.remove(*pending.retry_at, as_request(operation));
-    const bool is_news = pending.layout < view_.version();
+    if (pending.awaited != Awaited::layout) continue;
+    stop_waiting(pending);
+    const bool is_news = pending.attempt.layout < view_.version();
     wait_and_retry(now, pending, is_news ? Duration{} : options_.retry_pause, out);
   }
 }
 
 void ClientSession::fall_back_to_coordinator(Now now, PendingOperation& pending, Outbox& out) {
   sometimes(Sometimes::owners_left_to_coordinator);
-  direct_reads_.abandon(pending.request);
+  stop_waiting(pending);
   attempt(now, pending, out);
 }
 
@@ -491,16 +489,16 @@ void ClientSession::check_health(Now now, Outbox& out) {
   health_.advance(now.steady, RequestId{}, out);
   for (const OperationId operation : operations_out()) {
     PendingOperation& pending = operations_.at(operation);
-    if (const DirectReads::Read* read = direct_reads_.find_open(pending.request)) {
-      const bool is_overdue = now.steady - read->asked_at >= options_.silent_after;
+    if (pending.awaited == Awaited::owners) {
+      const bool is_overdue = now.steady - pending.attempt.sent_at >= options_.silent_after;
       is_overdue ? fall_back_to_coordinator(now, pending, out)
                  : direct_reads_.hedge(now.steady, pending, out);
     } else if (has_choice && overdue_.is_given_up(now, pending)) {
-      requests_.erase(pending.request);
+      stop_waiting(pending);
       if (pending.is_strong) strong_.supersede(pending);
       follow(now, pending, retry_policy_.after_silence(now.steady, pending), out);
     } else if (has_choice && !std::holds_alternative<StatusOperation>(pending.what)) {
-      health_.note_waiting(now.steady, pending.target, pending.sent_at);
+      health_.note_waiting(now.steady, pending.attempt.target, pending.attempt.sent_at);
     }
   }
   for (const NodeId& node : view_.up()) {
@@ -515,8 +513,10 @@ PendingOperation* ClientSession::take_asker(Now now, const Origin& answer) {
   sometimes(Sometimes::reply_after_deadline, at == requests_.end());
   if (at == requests_.end()) return nullptr;
   PendingOperation& pending = operations_.at(at->second);
-  if (pending.target != answer.node) return nullptr;
+  DYNAKV_CHECK(pending.awaited == Awaited::answer);
+  if (pending.attempt.target != answer.node) return nullptr;
   requests_.erase(at);
+  pending.awaited = Awaited::nothing;
   sometimes(Sometimes::reply_at_deadlines_edge,
             pending.deadline < now.steady + options_.timeout / 10);
   return &pending;
@@ -551,7 +551,7 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
              clock != nullptr && std::holds_alternative<WriteOperation>(pending->what)) {
     handle_expired(now, *pending, *clock, out);
   } else if (const auto* report = get_if<HealthReport>(&body);
-             report != nullptr && pending->asks_clock) {
+             report != nullptr && pending->attempt.asks_clock) {
     handle_expired(now, *pending, report->clock, out);
   } else if (auto* status = get_if<StatusReply>(&body);
              status != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
@@ -568,7 +568,7 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
     finish(*pending, std::move(*scanned), out);
   } else if (auto* items = get_if<ItemRangeReply>(&body);
              items != nullptr && std::holds_alternative<RangeOperation>(pending->what)) {
-    items->asked_under = pending->layout;
+    items->asked_under = pending->attempt.layout;
     finish(*pending, std::move(*items), out);
   } else if (auto* layout = get_if<LayoutReply>(&body);
              layout != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
@@ -598,6 +598,8 @@ void ClientSession::handle_direct_answer(Now now, const NodeId& from, Message&& 
   auto outcome = direct_reads_.handle_answer(from, std::move(message), out);
   if (!outcome) return;
   PendingOperation& pending = operations_.at(outcome->operation);
+  DYNAKV_CHECK(pending.awaited == Awaited::owners);
+  pending.awaited = Awaited::nothing;
   std::optional<GetReply>& reply = outcome->reply;
   if (!reply) return fall_back_to_coordinator(now, pending, out);
   handle_get_reply(now, pending, std::move(*reply), out);
@@ -606,12 +608,10 @@ void ClientSession::handle_direct_answer(Now now, const NodeId& from, Message&& 
 void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetReply&& reply,
                                      Outbox& out) {
   time_.note(now.steady, reply.time_ms);
-  if (pending.deferred_write) {
-    pending.target = {};
-    const auto read = SeenVersion::of_object(reply.object);
+  if (pending.prior_read.is_reading()) {
+    auto read = SeenVersion::of_object(reply.object);
     if (!read) return finish(pending, refused(read.error()), out);
-    pending.has_read_sloppily = !reply.is_strict;
-    return resume_write(now, pending, read->context, out);
+    return resume_write(now, pending, {std::move(read->context), reply.is_strict}, out);
   }
   const auto verdict = sessions_.check_read(pending, reply);
   if (!verdict) return finish(pending, refused(verdict.error()), out);
@@ -629,7 +629,7 @@ void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetRepl
 
 void ClientSession::handle_write_reply(Now now, PendingOperation& pending, WriteReply&& reply,
                                        Outbox& out) {
-  reply.is_strict = reply.is_strict && !pending.has_read_sloppily;
+  reply.is_strict = reply.is_strict && pending.prior_read.has_read_strictly();
   attempts_.note_acknowledged(now.steady, pending);
   sessions_.note_write(pending, reply);
   if (reply.has_siblings && pending.try_next_round(reply)) return attempt(now, pending, out);
@@ -638,12 +638,14 @@ void ClientSession::handle_write_reply(Now now, PendingOperation& pending, Write
 
 void ClientSession::handle_expired(Now now, PendingOperation& pending, const ClockReading& clock,
                                    Outbox& out) {
-  if (selector_.is_cut_off(now.steady, pending)) pending.failed_targets.push_back(pending.target);
-  pending.answered_by = std::exchange(pending.target, NodeId{});
-  pending.answered_in = pending.asks_clock ? Duration{} : now.steady - pending.sent_at;
+  if (selector_.is_cut_off(now.steady, pending))
+    pending.failed_targets.push_back(pending.attempt.target);
+  pending.answered_by = pending.attempt.target;
+  pending.answered_in =
+      pending.attempt.asks_clock ? Duration{} : now.steady - pending.attempt.sent_at;
   attempts_.note_clock(now.steady, pending.answered_by, clock);
   // It costs no try: the reading may have been missing or old.
-  --pending.attempts;
+  --pending.attempt_count;
   if (now.steady < pending.deadline) return attempt(now, pending, out);
   pending.last_error = std::make_unique<ErrorReply>(
       refused(ErrorCode::timeout, "the write reached the node after its deadline"));
@@ -653,17 +655,16 @@ void ClientSession::handle_expired(Now now, PendingOperation& pending, const Clo
 void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorReply error,
                                    Outbox& out) {
   // One of the two is behind: the answer shows which, also to operations that come later.
-  if (error.error.code == ErrorCode::stale_layout) layouts_.request_from(now, pending.target, out);
+  const bool is_of_layout = error.error.code == ErrorCode::stale_layout;
+  if (is_of_layout) layouts_.request_from(now, pending.attempt.target, out);
   if (RecentRefusals::is_reason(error.error.code) && view_.up().size() > 1) {
-    if (pending.is_strong) health_.note_refusal(now.steady, pending.target);
-    health_.doubt(now.steady, pending.target);
+    if (pending.is_strong) health_.note_refusal(now.steady, pending.attempt.target);
+    health_.doubt(now.steady, pending.attempt.target);
   }
-  follow(now, pending, retry_policy_.after_error(now.steady, pending, std::move(error)), out);
-}
-
-void ClientSession::handle_lost_target(Now now, PendingOperation& pending, Outbox& out) {
-  requests_.erase(pending.request);
-  follow(now, pending, retry_policy_.after_lost_connection(now.steady, pending), out);
+  auto verdict = retry_policy_.after_error(now.steady, pending, std::move(error));
+  const bool awaits_layout = is_of_layout && std::holds_alternative<Duration>(verdict);
+  follow(now, pending, std::move(verdict), out);
+  if (awaits_layout) pending.awaited = Awaited::layout;
 }
 
 void ClientSession::follow(Now now, PendingOperation& pending, RetryPolicy::Verdict verdict,
@@ -672,18 +673,30 @@ void ClientSession::follow(Now now, PendingOperation& pending, RetryPolicy::Verd
     if (on_retry && !pending.node_errors.empty()) on_retry(pending.node_errors.back());
     return wait_and_retry(now, pending, *pause, out);
   }
-  if (pending.write_deadline) return skip_read(now, pending, out);
+  if (pending.prior_read.is_optional()) return skip_read(now, pending, out);
   finish(pending, std::get<ErrorReply>(std::move(verdict)), out);
 }
 
-void ClientSession::drop_attempt(const PendingOperation& pending) {
-  if (!pending.target.is_nil()) requests_.erase(pending.request);
-  if (direct_reads_.find_open(pending.request) != nullptr) direct_reads_.abandon(pending.request);
-  if (pending.retry_at) retries_.remove(*pending.retry_at, as_request(pending.operation));
+void ClientSession::stop_waiting(PendingOperation& pending) {
+  switch (std::exchange(pending.awaited, Awaited::nothing)) {
+    case Awaited::answer:
+      requests_.erase(pending.attempt.request);
+      break;
+    case Awaited::owners:
+      direct_reads_.abandon(pending.attempt.request);
+      break;
+    case Awaited::pause:
+    case Awaited::layout:
+      retries_.remove(pending.retry_at, as_request(pending.operation));
+      break;
+    case Awaited::turn:  // place_again() skips its place in the queue
+    case Awaited::nothing:
+      break;
+  }
 }
 
 void ClientSession::finish(PendingOperation& pending, Reply::Outcome&& outcome, Outbox& out) {
-  drop_attempt(pending);
+  stop_waiting(pending);
   deadlines_.remove(pending.deadline, as_request(pending.operation));
   strong_.release(pending);
   if (!holds_alternative<WriteReply>(outcome)) sessions_.note_failed(pending);
@@ -693,7 +706,7 @@ void ClientSession::finish(PendingOperation& pending, Reply::Outcome&& outcome, 
 }
 
 void ClientSession::finish_at_deadline(PendingOperation& pending, Outbox& out) {
-  const DirectReads::Read* read = direct_reads_.find_open(pending.request);
+  const DirectReads::Read* read = direct_reads_.find_open(pending.attempt.request);
   finish(pending, pending.deadline_error(read != nullptr ? &read->awaited : nullptr), out);
 }
 

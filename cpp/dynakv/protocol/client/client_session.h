@@ -125,15 +125,20 @@ class ClientSession final : public Greeter {
   Status check_new(const PendingOperation& pending, Duration timeout) const;
   /// Makes the first attempt of a new operation, or fails it.
   void begin(Now now, PendingOperation& pending, Outbox& out);
+  /// Sends the operation, or makes it wait for a node or its turn. REQUIRES: it waits for nothing.
   void attempt(Now now, PendingOperation& pending, Outbox& out);
   void move_deadline(PendingOperation& pending, Instant deadline, Outbox& out);
   /// Sends the write that has waited for this read.
-  void resume_write(Now now, PendingOperation& pending, const Context& read, Outbox& out);
+  void resume_write(Now now, PendingOperation& pending, const ReadThenWrite::Found& found,
+                    Outbox& out);
   /// The same after an optional read has failed.
   void skip_read(Now now, PendingOperation& pending, Outbox& out);
-  /// Stops waiting for the operation's reply, or for its next attempt.
-  void drop_attempt(const PendingOperation& pending);
-  void send_request(Now now, PendingOperation& pending, Outbox& out);
+  /// Afterwards the operation waits for nothing.
+  void stop_waiting(PendingOperation& pending);
+  /// Begins the next attempt.
+  void send_request(Now now, PendingOperation& pending, const NodeId& target, Outbox& out);
+  /// Completes the new attempt of a write. The one before it was sent under `last_layout`.
+  void prepare_write(Now now, PendingOperation& pending, LayoutVersion last_layout, Outbox& out);
   /// Sends operations that were queued for the node, as far as its window allows.
   void send_waiting(Now now, const NodeId& node, Outbox& out);
   /// Chooses a node again for operations that were taken from a queue.
@@ -165,7 +170,6 @@ class ClientSession final : public Greeter {
   void handle_failure(Now now, PendingOperation& pending, ErrorReply error, Outbox& out);
   /// A message that answers no attempt.
   void handle_notice(Now now, const NodeId& from, const Body& body);
-  void handle_lost_target(Now now, PendingOperation& pending, Outbox& out);
   void follow(Now now, PendingOperation& pending, RetryPolicy::Verdict verdict, Outbox& out);
   void finish(PendingOperation& pending, Reply::Outcome&& outcome, Outbox& out);
   void finish_at_deadline(PendingOperation& pending, Outbox& out);

@@ -20,12 +20,12 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   const bool is_quiet =
       selector_.concurrency() <= kDirectConcurrencyMax && pacer_.expects_small_answers();
   if (get == nullptr || pending.is_strong || !is_quiet || pending.has_asked_owners ||
-      pending.attempts > 0 || get->options.explain || !get->operation.empty() ||
+      pending.attempt_count > 0 || get->options.explain || !get->operation.empty() ||
       !view_.has_layout()) {
     return false;
   }
-  pending.may_move = pending.accepts_one_owner = false;
-  GetRequest request = pending.make_get_request(now.steady, view_.version());
+  ClientAttempt direct{.layout = view_.version(), .sent_at = now.steady};
+  GetRequest request = pending.make_get_request(now.steady, direct);
   Route route = view_.route_to(pending.key(), request.head.mode);
   const QuorumSize r = r_of(request, route.bucket);
   const ReadRepair repair = repair_of(request, route.bucket);
@@ -39,9 +39,10 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   if (!is_usual || !std::all_of(route.owners.begin(), route.owners.end(), may_ask)) return false;
 
   pending.has_asked_owners = true;
-  pending.layout = view_.version();
-  pending.request = ids_.next();
-  Read& read = reads_[pending.request];
+  direct.request = ids_.next();
+  pending.attempt = direct;
+  pending.awaited = Awaited::owners;
+  Read& read = reads_[pending.attempt.request];
   read.operation = pending.operation;
   read.asked_at = now.steady;
   read.required = static_cast<std::size_t>(*required);
@@ -57,7 +58,7 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
 }
 
 void DirectReads::hedge(Instant now, const PendingOperation& pending, Outbox& out) {
-  Read& read = reads_.at(pending.request);
+  Read& read = reads_.at(pending.attempt.request);
   if (read.unasked.empty() || now - read.asked_at < NodeHealth::kOverdueAfter) return;
   for (const NodeId& owner : std::exchange(read.unasked, {})) {
     if (!selector_.is_answering(now, owner)) continue;
@@ -68,14 +69,14 @@ void DirectReads::hedge(Instant now, const PendingOperation& pending, Outbox& ou
 
 void DirectReads::ask(Instant now, const PendingOperation& pending, std::span<const NodeId> owners,
                       Outbox& out) {
-  GetRequest request = reads_.at(pending.request).question;
+  GetRequest request = reads_.at(pending.attempt.request).question;
   request.r = QuorumSize::count(1);
   request.read_repair = ReadRepair::off;
   request.is_direct = true;
   // Sent separately, so that each can be batched with other gets for its node (gather_gets.h).
   for (const NodeId& owner : owners) {
-    pacer_.note_read_sent(owner, pending.request, {now, pending.deadline});
-    out.send(owner, pending.request, GetRequest(request));
+    pacer_.note_read_sent(owner, pending.attempt.request, {now, pending.deadline});
+    out.send(owner, pending.attempt.request, GetRequest(request));
   }
 }
 

@@ -8,8 +8,8 @@
 namespace dynakv {
 
 bool OverdueAttempts::is_given_up(Now now, const PendingOperation& pending) const {
-  const NodeId& target = pending.target;
-  const Duration waited = now.steady - pending.sent_at;
+  const NodeId& target = pending.attempt.target;
+  const Duration waited = now.steady - pending.attempt.sent_at;
   const bool is_stalled =
       health.is_stalled(target) || (waited >= timeout && selector.is_cut_off(now.steady, pending));
   if (!is_stalled && (waited < timeout || !(pending.is_read() || pending.is_strong))) return false;
@@ -39,13 +39,13 @@ bool OverdueAttempts::is_given_up(Now now, const PendingOperation& pending) cons
     return !pacer.is_busy(target) &&
            waited >= timeout * 5 / 4 + health.usual_round_trip(now.steady) * 4;
   }
-  if (!pending.may_move || !selector.has_alternative(now.steady, pending)) return false;
-  if (pending.asks_clock) return waited >= timeout;
+  if (!pending.attempt.may_move || !selector.has_alternative(now.steady, pending)) return false;
+  if (pending.attempt.asks_clock) return waited >= timeout;
   if (canary(Canary::write_moves_before_deadline)) return true;
   // The coordinator says by then whether it has stored the write, if it can. A write that cannot be
   // repeated ends in doubt, so it waits longer.
   const Duration grace = pending.is_repeatable() ? timeout / 5 : timeout * 3 / 4;
-  return now.steady >= pending.attempt_deadline + grace;
+  return now.steady >= pending.attempt.deadline + grace;
 }
 
 }  // namespace dynakv

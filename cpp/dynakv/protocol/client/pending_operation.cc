@@ -97,22 +97,24 @@ KeyRef PendingOperation::key() const {
   return {read.bucket, read.key, hashes};
 }
 
-GetRequest PendingOperation::make_get_request(Instant now, LayoutVersion version) const {
+GetRequest PendingOperation::make_get_request(Instant now, const ClientAttempt& of) const {
   const auto& get = std::get<GetOperation>(what);
-  GetRequest asked{request_head_for(get, version, deadline - now, may_move),
+  GetRequest asked{request_head_for(get, of.layout, deadline - now, of.may_move),
                    ask_all ? QuorumSize::all() : get.options.quorum,
                    get.options.read_repair,
-                   deferred_write != nullptr,
+                   prior_read.is_reading(),
                    get.operation,
-                   accepts_one_owner};
+                   of.accepts_one_owner};
   if (ask_all) asked.original_r = get.options.quorum;
-  if (deferred_write && accepts_one_owner) asked.head.mode = deferred_write->options.mode;
+  if (prior_read.is_reading() && of.accepts_one_owner) {
+    asked.head.mode = prior_read.waiting_write()->options.mode;
+  }
   return asked;
 }
 
 Body PendingOperation::make_request(Instant now, const ClusterView& view,
                                     const PeerClocks& clocks) const {
-  if (std::holds_alternative<GetOperation>(what)) return make_get_request(now, view.version());
+  if (std::holds_alternative<GetOperation>(what)) return make_get_request(now, attempt);
   const Duration time_left = deadline - now;
   if (const auto* write = std::get_if<WriteOperation>(&what)) {
     // The effect of these writes depends on the coordinator's state or clock.
@@ -120,13 +122,14 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
         write->precondition != Precondition::none || is_operation(write->kind) ||
         (write->kind != WriteKind::merge &&
          !traits_of(view.layout().properties_of(write->bucket).kind).writes_by_context);
-    const bool needs_deadline = depends_on_time || may_move;
+    const bool needs_deadline = depends_on_time || attempt.may_move;
     const ClockReading node_deadline =
-        needs_deadline ? clocks.deadline_at(target, attempt_deadline) : ClockReading{};
+        needs_deadline ? clocks.deadline_at(attempt.target, attempt.deadline) : ClockReading{};
     const bool uses_observation = write->precondition == Precondition::if_context ||
                                   (depends_on_time && write->kind == WriteKind::remove);
-    const bool is_failover = skips_sick_owners || std::ranges::any_of(node_errors, is_node_failure);
-    return WriteRequest{request_head_for(*write, view.version(), time_left, may_move),
+    const bool is_failover =
+        attempt.skips_sick_owners || std::ranges::any_of(node_errors, is_node_failure);
+    return WriteRequest{request_head_for(*write, view.version(), time_left, attempt.may_move),
                         write->kind,
                         write->precondition,
                         write->options.quorum,
@@ -147,7 +150,7 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                         uses_observation ? write->observation : Bytes(),
                         write->runs_scripts,
                         write->options.prior_quorum,
-                        accepts_one_owner || write->is_condition_optional,
+                        attempt.accepts_one_owner || write->is_condition_optional,
                         write->order,
                         is_numbered,
                         write->wait,
@@ -210,79 +213,47 @@ bool PendingOperation::try_confirm_absence(const GetReply& reply) {
   return true;
 }
 
-// A request can end before its deadline: it is cancelled, or its connection breaks and a second
-// attempt succeeds. No deadline stops the first attempt then, but its context cannot cover a later
-// write.
-void PendingOperation::defer_overwrite(const ClusterView& view) {
-  auto* write = std::get_if<WriteOperation>(&what);
+void PendingOperation::begin_prior_read(const ClusterView& view) {
+  const auto* write = std::get_if<WriteOperation>(&what);
   if (write == nullptr || write->precondition != Precondition::overwrite || !view.has_layout()) {
     return;
   }
   const BucketProperties& bucket = view.layout().properties_of(write->bucket);
   const bool has_contexts = traits_of(bucket.kind).writes_by_context;
   if (!has_contexts || maybe_applied || canary(Canary::late_write_is_applied)) return;
-  // Only owners can prove that a value is absent (B34). The write repairs them.
-  const QuorumSize r = prior_r_of(write->options.prior_quorum, write->options.quorum, bucket);
-  GetOperation get{write->bucket,
-                   write->key,
-                   {.quorum = r,
-                    .mode = QuorumMode::strict,
-                    .read_repair = ReadRepair::off,
-                    .explain = write->options.explain,
-                    .accepts_one_owner = write->options.accepts_one_owner &&
-                                         !needs_owners(r.is_default() ? bucket.r : r)}};
-  deferred_write = std::make_unique<WriteOperation>(std::move(*write));
-  what = std::move(get);
+  prior_read.begin_read(what, bucket);
 }
 
-void PendingOperation::resume_overwrite(const Context& read) {
-  const std::unique_ptr<WriteOperation> write = std::move(deferred_write);
-  write->precondition = Precondition::none;
-  write->context.join(read);
-  write->context_scope = scope;
+std::optional<Instant> PendingOperation::end_prior_read(const ReadThenWrite::Found& found) {
+  DYNAKV_CHECK(prior_read.is_reading() && !maybe_applied);
   // A read leaves a node sooner than such a write may (I44).
-  if (write->order == WriteOrder::first_owner) {
+  if (prior_read.waiting_write()->order == WriteOrder::first_owner) {
     failed_targets.clear();
     node_errors.clear();
   }
-  if (write->kind == WriteKind::remove) {
-    write->order = std::max(write->order, WriteOrder::first_healthy);
-    ++delete_round;
-  }
-  what = std::move(*write);
-  request = {};
-  attempts = overloaded_count = 0;
+  attempt_count = overloaded_count = 0;
   last_error.reset();
+  return prior_read.end_read(what, found, scope);
 }
 
 bool PendingOperation::try_next_round(const WriteReply& reply) {
-  if (delete_round == 0 || delete_round == kDeleteRoundsMax || !reply.has_siblings ||
-      !reply.is_strict || maybe_applied || canary(Canary::delete_has_one_round)) {
+  if (maybe_applied || !prior_read.try_next_round(std::get<WriteOperation>(what), reply)) {
     return false;
   }
-  sometimes(Sometimes::delete_read_again);
-  last_round = std::make_unique<WriteReply>(reply);
-  auto& write = std::get<WriteOperation>(what);
-  write.precondition = Precondition::overwrite;
-  write.context = reply.context;
-  target = {};
-  attempts = overloaded_count = 0;
+  attempt_count = overloaded_count = 0;
   return true;
 }
 
-void PendingOperation::excuse_attempt() {
-  attempts = std::max(attempts - 1, 0);
-  target = {};
-}
+void PendingOperation::excuse_attempt() { attempt_count = std::max(attempt_count - 1, 0); }
 
 void PendingOperation::count_doubtful_attempt() {
   maybe_applied = true;
-  previous = std::exchange(stored, {});
+  previous = std::exchange(attempt.stored, {});
   advance_number(*this, 1);
 }
 
 void PendingOperation::disown_attempts() {
-  previous = stored = {};
+  previous = {};
   advance_number(*this, 2);
 }
 
@@ -297,17 +268,17 @@ void PendingOperation::admit_doubt(ErrorReply& error) const {
 }
 
 ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_owners) const {
-  const bool is_out = !target.is_nil() || awaited_owners != nullptr;
+  const bool is_out = awaited == Awaited::answer || awaited_owners != nullptr;
   sometimes(Sometimes::client_timed_out, is_out);
   ErrorReply error;
   if (!is_out && last_error) {
     error = *last_error;
     admit_doubt(error);
-  } else if (!is_out && attempts == 0 && waits_in_line) {
+  } else if (!is_out && attempt_count == 0 && awaited == Awaited::turn) {
     error = refused(ErrorCode::timeout,
                     "the operation timed out in the client's queue and was never sent; increase "
                     "the timeout, or send fewer operations at once");
-  } else if (!is_out && attempts == 0) {
+  } else if (!is_out && attempt_count == 0) {
     error = refused(ErrorCode::no_nodes_available,
                     "no node could be reached before the deadline; nothing was applied");
   } else {
@@ -318,7 +289,7 @@ ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_o
     error.error.message += "; the write may have been applied";
   }
   error.node_errors.insert(error.node_errors.end(), node_errors.begin(), node_errors.end());
-  if (!target.is_nil()) error.node_errors.push_back({target, ErrorCode::timeout});
+  if (awaited == Awaited::answer) error.node_errors.push_back({attempt.target, ErrorCode::timeout});
   if (awaited_owners != nullptr) {
     for (const NodeId& node : *awaited_owners)
       error.node_errors.push_back({node, ErrorCode::timeout});
@@ -327,23 +298,14 @@ ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_o
 }
 
 void PendingOperation::conclude(Reply::Outcome& outcome) {
-  if (auto* error = get_if<ErrorReply>(&outcome); error != nullptr && last_round) {
-    outcome = std::move(*last_round);
-  } else if (error != nullptr && doubts_absence && error_is_retryable(error->error.code)) {
+  prior_read.conclude(what, outcome);
+  auto* error = get_if<ErrorReply>(&outcome);
+  if (error != nullptr && doubts_absence && error_is_retryable(error->error.code)) {
     // The node's own message would advise a sloppy read.
     error->error.message =
         "the nodes that answered have no value, but too few owners answered to confirm that the "
         "key is absent; retry when more owners are reachable, or use a lower r";
   }
-  const auto* written = get_if<WriteReply>(&outcome);
-  if (written == nullptr || !written->has_siblings) return;
-  const auto* write = deferred_write ? deferred_write.get() : std::get_if<WriteOperation>(&what);
-  if (write == nullptr || !write->empties_key) return;
-  outcome = ErrorReply{.error = {ErrorCode::condition_failed,
-                                 "the key still has a value, which was written after the read that "
-                                 "this delete was based on; the values that were read are deleted; "
-                                 "delete again to remove the rest"},
-                       .in_doubt = true};
 }
 
 }  // namespace dynakv

@@ -40,11 +40,11 @@ bool ReplicaSelector::skips_sick_owners(const PendingOperation& pending) const {
     const Symptom symptom = health_.sick().at(owner).symptom;
     return symptom == Symptom::unresponsive || symptom == Symptom::slow;
   });
-  return first != owners.begin() && first != owners.end() && *first == pending.target;
+  return first != owners.begin() && first != owners.end() && *first == pending.attempt.target;
 }
 
 bool ReplicaSelector::is_cut_off(Instant now, const PendingOperation& pending) const {
-  return pending.has_key() && health_.is_cut_off(now, pending.target, owners_of(pending));
+  return pending.has_key() && health_.is_cut_off(now, pending.attempt.target, owners_of(pending));
 }
 
 NodeId ReplicaSelector::last_owner(Instant now, const PendingOperation& pending) const {
@@ -58,7 +58,7 @@ NodeId ReplicaSelector::last_owner(Instant now, const PendingOperation& pending)
 
 bool ReplicaSelector::is_alternative(Instant now, const PendingOperation& pending,
                                      const NodeId& node) const {
-  return node != pending.target && is_answering(now, node) && !health_.is_late(now, node) &&
+  return node != pending.attempt.target && is_answering(now, node) && !health_.is_late(now, node) &&
          std::ranges::count(pending.failed_targets, node) == 0;
 }
 

@@ -40,11 +40,6 @@ NodeId abandoned_owner(const ErrorReply& reply) {
   return is_abandoned ? reply.node_errors.front().node : NodeId{};
 }
 
-NodeId abandoned_owner(const PendingOperation& pending) {
-  return pending.target.is_nil() && pending.last_error ? abandoned_owner(*pending.last_error)
-                                                       : NodeId{};
-}
-
 /// The coordinator that its forwarder has lost, or that has itself lost all other nodes although
 /// the client reaches one of them. Nil if the request failed otherwise.
 NodeId lost_coordinator(const ErrorReply& reply, const ClusterView& view) {
@@ -60,10 +55,10 @@ NodeId lost_coordinator(const ErrorReply& reply, const ClusterView& view) {
 
 /// Records that the attempt's node has not answered.
 void leave_target(PendingOperation& pending, ErrorCode code) {
-  const NodeId target = std::exchange(pending.target, NodeId{});
+  const NodeId& target = pending.attempt.target;
   pending.failed_targets.push_back(target);
   pending.node_errors.push_back({target, code});
-  if (pending.asks_clock) --pending.attempts;
+  if (pending.attempt.asks_clock) --pending.attempt_count;
 }
 
 /// The value that has failed the condition may already contain an earlier attempt, so the caller
@@ -86,17 +81,17 @@ bool drop_condition(PendingOperation& pending, const ErrorReply& error) {
 
 RetryPolicy::Verdict RetryPolicy::after_error(Instant now, PendingOperation& pending,
                                               ErrorReply error) const {
-  const NodeId target = std::exchange(pending.target, NodeId{});
+  const NodeId& target = pending.attempt.target;
   const ErrorCode code = error.error.code;
-  pending.waits_for_layout = code == ErrorCode::stale_layout;
+  const bool is_of_layout = code == ErrorCode::stale_layout;
   // It costs no try, however often: nothing is wrong at the node, and it has done no work.
-  if (pending.waits_for_layout) --pending.attempts;
+  if (is_of_layout) --pending.attempt_count;
   if (pending.is_strong && !pending.changes_data()) error.in_doubt = false;
   const bool is_unknown = error.in_doubt || code == ErrorCode::quorum_timeout;
   if (pending.is_strong && !error.is_decided && error_is_retryable(code) &&
       (is_unknown || pending.maybe_applied || pending.superseded_count != 0)) {
     pending.last_error = std::make_unique<ErrorReply>(std::move(error));
-    return strong_pause(pending, {target, code});
+    return strong_pause(pending, code, pending.last_error.get());
   }
   if (drop_condition(pending, error)) return Duration{};
   if (const NodeId lost = lost_coordinator(error, view_);
@@ -127,15 +122,15 @@ RetryPolicy::Verdict RetryPolicy::after_error(Instant now, PendingOperation& pen
   // The budget is against overload, and this refusal has cost the node nothing.
   const bool seeks_proposer =
       pending.is_strong && RecentRefusals::is_reason(code) && has_attempts_left(pending);
-  if (may_repeat && (pending.waits_for_layout || seeks_proposer || may_try_again(pending))) {
+  if (may_repeat && (is_of_layout || seeks_proposer || may_try_again(pending))) {
     sometimes(Sometimes::client_retried_refusal);
     pending.node_errors.push_back({target, code});
     pending.last_error = std::make_unique<ErrorReply>(std::move(error));
     pending.failed_targets.push_back(target);
     // It goes on when the node has shown its layout, or has been silent.
-    if (pending.waits_for_layout) return options_.silent_after;
+    if (is_of_layout) return options_.silent_after;
     const int doublings =
-        std::clamp(pending.attempts - pending.overloaded_count - 1, 0, kRefusalDoublingsMax);
+        std::clamp(pending.attempt_count - pending.overloaded_count - 1, 0, kRefusalDoublingsMax);
     return options_.retry_pause * (std::int64_t{1} << doublings);
   }
   // Such a read rewrites its value, and compactions soon return the space that earlier ones took.
@@ -168,7 +163,7 @@ std::optional<Duration> RetryPolicy::outlast_overload(Instant now, PendingOperat
     pending.overloaded_count = 0;
     return std::nullopt;
   }
-  sometimes(Sometimes::client_outlasted_overload, pending.attempts >= options_.attempts_max);
+  sometimes(Sometimes::client_outlasted_overload, pending.attempt_count >= options_.attempts_max);
   ++pending.overloaded_count;
   if (pending.node_errors.size() < kFailuresKept) {
     pending.node_errors.push_back({target, ErrorCode::overloaded});
@@ -188,11 +183,9 @@ std::optional<Duration> RetryPolicy::outlast_overload(Instant now, PendingOperat
 
 RetryPolicy::Verdict RetryPolicy::after_lost_connection(Instant now,
                                                         PendingOperation& pending) const {
-  if (pending.is_strong) {
-    return strong_pause(pending, {pending.target, ErrorCode::no_nodes_available});
-  }
+  if (pending.is_strong) return strong_pause(pending, ErrorCode::no_nodes_available, nullptr);
   leave_target(pending, ErrorCode::no_nodes_available);
-  if (pending.asks_clock) return Duration{};
+  if (pending.attempt.asks_clock) return Duration{};
   const auto* write = std::get_if<WriteOperation>(&pending.what);
   sometimes(Sometimes::connection_lost_under_read, write == nullptr);
   sometimes(Sometimes::connection_lost_under_write, write != nullptr);
@@ -217,10 +210,10 @@ RetryPolicy::Verdict RetryPolicy::after_lost_connection(Instant now,
 }
 
 RetryPolicy::Verdict RetryPolicy::after_silence(Instant now, PendingOperation& pending) const {
-  if (pending.is_strong) return strong_pause(pending, {pending.target, ErrorCode::timeout});
+  if (pending.is_strong) return strong_pause(pending, ErrorCode::timeout, nullptr);
   leave_target(pending, ErrorCode::timeout);
   sometimes(Sometimes::slow_read_tried_elsewhere, pending.is_read());
-  if (pending.is_read() || pending.asks_clock) return Duration{};
+  if (pending.is_read() || pending.attempt.asks_clock) return Duration{};
   if (move_write(now, pending)) {
     sometimes(Sometimes::write_moved);
     return Duration{};
@@ -238,7 +231,7 @@ bool RetryPolicy::writes_by_context(const PendingOperation& pending) const {
 }
 
 std::optional<Duration> RetryPolicy::move_write(Instant now, PendingOperation& pending) const {
-  if (!pending.may_move || pending.attempt_deadline >= pending.deadline ||
+  if (!pending.attempt.may_move || pending.attempt.deadline >= pending.deadline ||
       !pending.is_repeatable() || !may_try_again(pending)) {
     return std::nullopt;
   }
@@ -249,7 +242,7 @@ std::optional<Duration> RetryPolicy::move_write(Instant now, PendingOperation& p
     write.context.add_isolated(pending.previous.dot);
     write.context_scope = pending.scope;
   }
-  return std::max(pending.attempt_deadline - now, Duration{});
+  return std::max(pending.attempt.deadline - now, Duration{});
 }
 
 RetryPolicy::Verdict RetryPolicy::after_stale_read(PendingOperation& pending) const {
@@ -259,27 +252,29 @@ RetryPolicy::Verdict RetryPolicy::after_stale_read(PendingOperation& pending) co
   return Duration{};
 }
 
-Duration RetryPolicy::strong_pause(PendingOperation& pending, const NodeError& failure) const {
+Duration RetryPolicy::strong_pause(PendingOperation& pending, ErrorCode code,
+                                   const ErrorReply* answer) const {
+  const NodeError failure{pending.attempt.target, code};
   // Only a refusal with `in_doubt` unset says that the attempt was not applied.
-  const bool is_refusal =
-      pending.target.is_nil() && pending.last_error && !pending.last_error->in_doubt;
+  const bool is_refusal = answer != nullptr && !answer->in_doubt;
   pending.maybe_applied = pending.maybe_applied || (pending.changes_data() && !is_refusal);
   const bool is_kept = pending.node_errors.size() < kFailuresKept;
   const bool is_first =
       is_kept && std::ranges::count(pending.node_errors, failure.node, &NodeError::node) == 0;
   if (is_kept) pending.node_errors.push_back(failure);
   if (pending.failed_targets.size() >= view_.up().size()) pending.failed_targets.clear();
-  if (pending.waits_for_layout) return options_.silent_after;
+  if (code == ErrorCode::stale_layout) return options_.silent_after;
   // That node now avoids the owner, whereas each other one would first wait for it too.
-  if (const NodeId owner = abandoned_owner(pending); is_first && !owner.is_nil()) {
+  const NodeId owner = answer != nullptr ? abandoned_owner(*answer) : NodeId{};
+  if (is_first && !owner.is_nil()) {
     pending.failed_targets.push_back(owner);
     return {};
   }
   pending.failed_targets.push_back(failure.node);
   // An unanswered attempt has waited long enough.
-  if (!pending.target.is_nil() && failure.code == ErrorCode::timeout) return {};
+  if (answer == nullptr && code == ErrorCode::timeout) return {};
   const int doublings =
-      std::clamp(pending.attempts - pending.superseded_count - 1, 0, kStrongDoublingsMax);
+      std::clamp(pending.attempt_count - pending.superseded_count - 1, 0, kStrongDoublingsMax);
   return options_.retry_pause * ((std::int64_t{1} << doublings) - 1);
 }
 

@@ -38,7 +38,7 @@ class RetryPolicy {
 
  private:
   bool has_attempts_left(const PendingOperation& pending) const {
-    return pending.attempts - pending.overloaded_count < options_.attempts_max;
+    return pending.attempt_count - pending.overloaded_count < options_.attempts_max;
   }
   /// The pause after a refusal by an overloaded node; nothing if the usual rules apply.
   std::optional<Duration> outlast_overload(Instant now, PendingOperation& pending,
@@ -46,7 +46,8 @@ class RetryPolicy {
   /// The pause before a write is sent again that may have been applied; nothing if it must not be.
   std::optional<Duration> move_write(Instant now, PendingOperation& pending) const;
   bool writes_by_context(const PendingOperation& pending) const;
-  Duration strong_pause(PendingOperation& pending, const NodeError& failure) const;
+  /// `answer` is null if the node has not answered.
+  Duration strong_pause(PendingOperation& pending, ErrorCode code, const ErrorReply* answer) const;
 
   const ClientOptions& options_;
   const ClusterView& view_;

@@ -57,7 +57,7 @@ void SessionGuarantees::begin_write(WriteOperation& write, PendingOperation& pen
     if (write.empties_key && (seen->is_written || seen->live.empty()) &&
         traits_of(view_.layout().properties_of(write.bucket).kind).writes_by_context) {
       write.precondition = Precondition::overwrite;
-      if (!seen->live.empty()) pending.write_deadline.emplace();
+      if (!seen->live.empty()) pending.prior_read.make_optional();
     }
   } else if (write.kind == WriteKind::remove) {
     write.precondition = Precondition::overwrite;
@@ -95,7 +95,7 @@ Result<SessionGuarantees::ReadVerdict> SessionGuarantees::check_read(PendingOper
                                                                      GetReply& reply) {
   const GetOperation& get = std::get<GetOperation>(pending.what);
   const FlowId flow = get.options.flow;
-  reply.origin = {pending.hashes.bucket_hash, pending.layout};
+  reply.origin = {pending.hashes.bucket_hash, pending.attempt.layout};
   if (is_outdated(reply.origin)) return ReadVerdict::overtaken;
   if (!is_tracked(pending, flow)) return ReadVerdict::accepted;
   auto read = SeenVersion::of_object(reply.object);
@@ -138,7 +138,8 @@ Result<SessionGuarantees::ReadVerdict> SessionGuarantees::check_read(PendingOper
 void SessionGuarantees::note_write(const PendingOperation& pending, const WriteReply& reply) {
   const auto& write = std::get<WriteOperation>(pending.what);
   const FlowId flow = write.options.flow;
-  if (is_tracked(pending, flow) && !is_outdated({pending.hashes.bucket_hash, pending.layout})) {
+  if (is_tracked(pending, flow) &&
+      !is_outdated({pending.hashes.bucket_hash, pending.attempt.layout})) {
     const SeenVersion* seen = memory_.find(flow, pending.scope);
     // The write has replaced everything else that its reply covers.
     SeenVersion known{.context = reply.context, .is_written = true};

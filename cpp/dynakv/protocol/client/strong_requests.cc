@@ -57,8 +57,8 @@ std::optional<ErrorReply> StrongRequests::check_receipt(const ClusterView& view,
   const BucketClears& clears = view.layout().clears;
   const LayoutVersion cleared_at =
       std::max(clears.version_of(bucket_of_keyspace(keyspace)), clears.pruned_until);
-  if (bucket != nullptr && cleared_at <= pending.layout &&
-      bucket->loss_accepted_at <= to_number(pending.layout)) {
+  if (bucket != nullptr && cleared_at <= pending.attempt.layout &&
+      bucket->loss_accepted_at <= to_number(pending.attempt.layout)) {
     return std::nullopt;
   }
   ErrorReply error = refused(ErrorCode::quorum_timeout,
@@ -79,7 +79,7 @@ Body StrongRequests::make_request(Instant now, const ClusterView& view, const Pe
     request.observation.clear();
     request.has_deadline = !write->is_read_only;
     if (write->is_read_only) return body;
-    request.deadline = clocks.deadline_at(pending.target, pending.deadline);
+    request.deadline = clocks.deadline_at(pending.attempt.target, pending.deadline);
     request.ticket = {client_,
                       pending.sequence,
                       unfinished_.lower_bound({pending.partition, 0})->second,
@@ -158,9 +158,9 @@ bool StrongRequests::withdraw(PendingOperation& pending) {
 void StrongRequests::supersede(PendingOperation& pending) {
   ++pending.superseded_count;
   // A first attempt without effects leaves no receipt, so a later one could still be applied.
-  if ((pending.changes_data() && !pending.maybe_applied) || pending.deferred_write) return;
-  superseded_.emplace(pending.request, Attempt{pending.operation, pending.target});
-  superseded_of_.emplace(pending.operation, pending.request);
+  if ((pending.changes_data() && !pending.maybe_applied) || pending.prior_read.is_reading()) return;
+  superseded_.emplace(pending.attempt.request, Attempt{pending.operation, pending.attempt.target});
+  superseded_of_.emplace(pending.operation, pending.attempt.request);
 }
 
 std::optional<OperationId> StrongRequests::concluded_by(const Origin& answer,
@@ -197,7 +197,7 @@ Body StrongRequests::page_of(const PendingOperation& pending, const WriteReply& 
                       .next = std::move(result->next),
                       .answered = reply.acked,
                       .explain = reply.explain,
-                      .asked_under = pending.layout,
+                      .asked_under = pending.attempt.layout,
                       .time_ms = reply.time_ms};
   for (auto& [key, object] : result->items)
     page.items.push_back({std::move(key), std::move(object)});

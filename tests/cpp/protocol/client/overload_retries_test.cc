@@ -17,8 +17,8 @@ class OverloadRetries : public ::testing::Test {
     RetryPolicy policy(options, view);
     pending.deadline = Instant{} + options.timeout;
     for (Instant now;;) {
-      if (pending.attempts++ > 0) policy.note_retry();
-      pending.target = cluster.id(0);
+      if (pending.attempt_count++ > 0) policy.note_retry();
+      pending.attempt.target = cluster.id(0);
       const RetryPolicy::Verdict verdict = policy.after_error(now, pending, refused(code, "no"));
       const auto* pause = std::get_if<Duration>(&verdict);
       if (pause == nullptr) return now - Instant{};
@@ -36,24 +36,24 @@ TEST_F(OverloadRetries, GoOnUntilShortlyBeforeTheDeadline) {
   const Duration took = refuse(ErrorCode::overloaded);
   EXPECT_GT(took, options.timeout - milliseconds(700));
   EXPECT_LT(took, options.timeout);
-  EXPECT_LT(pending.attempts, 25);
+  EXPECT_LT(pending.attempt_count, 25);
 }
 
 TEST_F(OverloadRetries, AreNotForOtherErrors) {
   refuse(ErrorCode::not_ready);
-  EXPECT_EQ(pending.attempts, 4);
+  EXPECT_EQ(pending.attempt_count, 4);
 }
 
 TEST_F(OverloadRetries, KeepTheCallersLimit) {
   options.limit_attempts(4);
   refuse(ErrorCode::overloaded);
-  EXPECT_EQ(pending.attempts, 4);
+  EXPECT_EQ(pending.attempt_count, 4);
 }
 
 TEST_F(OverloadRetries, KeepTheBudget) {
   options.retry_burst = 6;
   refuse(ErrorCode::overloaded);
-  EXPECT_EQ(pending.attempts, 7);
+  EXPECT_EQ(pending.attempt_count, 7);
 }
 
 TEST_F(OverloadRetries, KeepTheCoordinatorOfAConditionalWrite) {
