@@ -1,11 +1,9 @@
 #include "dynakv/node/net/links.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "dynakv/domain/layout/layout.h"
-#include "dynakv/protocol/machine/effect_queue.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/client/error_reply.h"
 #include "dynakv/protocol/messages/client/get_request.h"
@@ -23,14 +21,14 @@ bool answers_probe(const Body& body) {
 Links::Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& handler,
              Random random)
     : handshake_timeout_(options.handshake_timeout),
-      message_bytes_max_(options.message_bytes_max),
       login_(options.login),
       handler_(handler),
       peers_(options.wire_version),
-      dials_(random.stream("dials")),
+      dialler_(peers_, transport_, *this, random.stream("dials")),
       admission_(transport_, handler, options.client_count_max),
       turns_(random.stream("turns")),
       faults_(random.stream("faults")),
+      output_(peers_, transport_, faults_, options.message_bytes_max),
       transport_(reactor, options.transport, *this) {}
 
 void Links::set_filters(StreamFilters& filters) {
@@ -43,38 +41,10 @@ void Links::set_filters(StreamFilters& filters) {
   transport_.set_filters(filters, std::move(refusal));
 }
 
-void Links::set_targets(const std::vector<Target>& targets) {
-  target_count_ = targets.size();
-  std::set<NodeId> wanted;
-  for (const Target& target : targets) {
-    wanted.insert(target.id);
-    Peer& peer = peers_[target.id];
-    if (peer.address == target.address) continue;
-    peer.address = target.address;
-    if (peer.dialled == ConnectionId{}) dials_.dial_at_once(target.id, handler_.link_now().steady);
-    if (peer.up) peer.settled = true;
-  }
-  for (const NodeId& id : peers_.targets()) {
-    if (wanted.contains(id)) continue;
-    Peer& peer = peers_[id];
-    peer.address.clear();
-    dials_.cancel(id);
-    if (peer.dialled != ConnectionId{}) hang_up(peer.dialled, "no longer a member");
-    erase_if_idle(id);
-  }
-}
-
-void Links::set_contacts(std::vector<std::string> addresses) {
-  dials_.set_contacts(std::move(addresses), handler_.link_now().steady);
-}
-
-void Links::dial_contacts(Instant now) {
-  for (const std::string& address : dials_.take_due_contacts(now)) {
-    const bool is_dialled = std::any_of(links_.begin(), links_.end(), [&](const auto& entry) {
-      return entry.second->handshake.is_dialled() && entry.second->address == address;
-    });
-    if (!is_dialled) dial({}, address);
-  }
+bool Links::has_dialled(const std::string& address) const {
+  return std::ranges::any_of(links_, [&](const auto& entry) {
+    return entry.second->handshake.is_dialled() && entry.second->address == address;
+  });
 }
 
 ConnectionId Links::dial(const NodeId& id, const std::string& address, ConnectionId caller) {
@@ -89,7 +59,7 @@ ConnectionId Links::dial(const NodeId& id, const std::string& address, Connectio
 
 void Links::dial_spare(const NodeId& peer) {
   if (!peers_.is_up(peer) || peers_[peer].address.empty() || spares_.contains(peer)) return;
-  spares_[peer].connection = dial(peer, peers_[peer].address);
+  spares_[peer].connection = dial(peer, peers_[peer].address, {});
 }
 
 bool Links::has_ready_spare(const NodeId& peer) const {
@@ -126,21 +96,8 @@ void Links::run_timers(Instant now) {
   while (const auto connection = admission_.take_revoked(now)) {
     hang_up(*connection, "its user or password was removed");
   }
-  while (const auto id = dials_.take_due_peer(now)) {
-    const Peer* peer = peers_.find(*id);
-    if (peer == nullptr || peer->address.empty()) continue;
-    if (peer->dialled == ConnectionId{}) peers_[*id].dialled = dial(*id, peer->address);
-  }
-  while (auto late = faults_.take_due(now)) {
-    if (peers_.find(late->peer) == nullptr) continue;
-    const ConnectionId connection = peers_.outgoing(late->peer);
-    // It may have parts, which must not come between those of another message.
-    if (const std::size_t size = late->frame.size(); size != 0) {
-      transport_.append_in_parts(connection, std::make_shared<const Bytes>(std::move(late->frame)),
-                                 size);
-    }
-  }
-  dial_contacts(now);
+  dialler_.run_timers(now);
+  output_.send_delayed(now);
   if (now < turns_notice_at_) return;
   turns_notice_at_ = turns_.has_waiting() ? now + TransferNotice::kInterval : Instant::far_future();
   // Their probes wait behind the request, so they would take this node for unresponsive.
@@ -156,8 +113,8 @@ void Links::grant_turns(Instant now) {
 }
 
 Instant Links::next_timer() const {
-  return std::min({handshakes_.next(), admission_.next_timer(), dials_.next_timer(), faults_.next(),
-                   turns_notice_at_, turns_.next_look()});
+  return std::min({handshakes_.next(), admission_.next_timer(), dialler_.next_timer(),
+                   faults_.next(), turns_notice_at_, turns_.next_look()});
 }
 
 void Links::handle_open(ConnectionId connection, bool dialled) {
@@ -271,10 +228,7 @@ bool Links::is_allowed(const Link& link, const Message& message) {
   if (allowed) return true;
   const auto deny = [&](RequestId id) {
     turns_.note_reply(handler_.link_now().steady, link.connection, id);
-    Bytes* out = transport_.output(link.connection);
-    if (out == nullptr) return;
-    (void)encode_message({id, ErrorReply{allowed.error()}}, *out, message_bytes_max_,
-                         peers_.version_with(link.peer()));
+    output_.answer(link.connection, link.peer(), {id, ErrorReply{allowed.error()}});
   };
   // The client waits for each get of a batch under that get's own id.
   if (const auto* batch = get_if<MultiGet>(&message.body)) {
@@ -295,7 +249,7 @@ bool Links::handle_message(Link& link, Message&& message) {
       refuse(link, {release.error(), {}});
       return false;
     }
-    const std::size_t missing_count = target_count_ - std::min(target_count_, up_count_);
+    const std::size_t missing_count = std::max(dialler_.target_count(), up_count_) - up_count_;
     auto proof = admission_.check_hello(link.connection, *hello, missing_count);
     if (!proof) {
       ++counters_.handshakes_refused;
@@ -351,7 +305,6 @@ bool Links::is_redundant(const Hello& hello) const {
 void Links::handle_ready(Link& link, const Hello& hello) {
   link.reader.accept(sender_of(hello.role));
   link.is_client = hello.role == Role::client;
-  peers_[link.peer()].is_client = link.is_client;
   if (link.is_client) {
     admission_.add_client();
     handler_.handle_client_up(link.peer(), link.proof);
@@ -368,42 +321,17 @@ void Links::handle_ready(Link& link, const Hello& hello) {
 
 void Links::accept_link(Link& link) {
   send_hello(link);
-  dials_.dial_contacts_at_once(handler_.link_now().steady);  // it may be one of them
-  Peer& peer = peers_[link.peer()];
-  peer.accepted.push_back(link.connection);
+  peers_[link.peer()].accepted.push_back(link.connection);
   link.is_unused = link.is_client;
-  if (!peer.address.empty()) call_back(link);
-}
-
-// The peer is there, so neither a backoff nor a dial to its former IP address is awaited.
-void Links::call_back(const Link& link) {
-  Peer& peer = peers_[link.peer()];
-  if (peer.dialled != ConnectionId{}) {
-    if (!peer.settled || transport_.awaited_by(peer.dialled) == nullptr) return;
-    hang_up(peer.dialled, kReplacedReason);
-  }
-  dials_.forget_failures(link.peer());
-  dials_.cancel(link.peer());
-  peer.dialled = dial(link.peer(), peer.address, link.connection);
+  dialler_.note_accepted(handler_.link_now().steady, link.peer(), link.connection);
 }
 
 void Links::establish_dialled(Link& link, const Hello& hello) {
-  const ConnectionId older = peers_[link.peer()].dialled;
-  if (older != ConnectionId{} && older != link.connection) {
-    peers_[link.peer()].dialled = link.connection;
-    hang_up(older, kReplacedReason);
-  }
+  dialler_.note_established(link.peer(), link.connection);
   Peer& peer = peers_[link.peer()];
-  peer.dialled = link.connection;
-  peer.settled = true;
   const Hello own = handler_.greeter().hello_for(link.peer());
   peer.is_distant = own.role == Role::node && datacenter_of(own.zone) != datacenter_of(hello.zone);
-  if (peer.is_distant) {
-    has_distant_peers_ = true;
-    transport_.limit_system_queue(link.connection, 2 * kSmallPartBytes);
-  }
-  dials_.forget_failures(link.peer());
-  dials_.cancel(link.peer());
+  if (peer.is_distant) output_.note_distant(link.connection);
   const bool was_up = std::exchange(peer.up, true);
   if (was_up) {
     handler_.handle_peer_down(link.peer());
@@ -504,24 +432,18 @@ void Links::forget(ConnectionId connection, const std::string& reason) {
     if (peer.in_use == connection) peer.in_use = {};
     if (link->is_client) handler_.handle_client_closed(link->peer(), !peer.accepted.empty());
     if (peer.dialled == connection) {
-      peer.dialled = {};
-      peer.settled = true;
+      dialler_.note_ended(handler_.link_now().steady, link->peer());
       faults_.forget_late(link->peer());
       const bool was_up = std::exchange(peer.up, false);
       if (was_up) --up_count_;
-      if (!peer.address.empty()) dials_.dial_after_pause(link->peer(), handler_.link_now().steady);
       if (was_up) handler_.handle_peer_down(link->peer());
     }
-    erase_if_idle(link->peer());
+    dialler_.erase_if_idle(link->peer());
   }
   if (!link->handshake.is_dialled()) return;
   if (link->bytes_received == 0 && reason != kReplacedReason)
     handler_.handle_unreachable(link->address, reason);
   handler_.handle_dial_failed(link->address, reason);
-}
-
-void Links::erase_if_idle(const NodeId& id) {
-  if (peers_.erase_if_idle(id)) dials_.forget_failures(id);
 }
 
 const ClientProof* Links::proof_of(const NodeId& client) const {
@@ -534,63 +456,7 @@ bool Links::send(std::span<const NodeId> to, const Message& message) {
       proof_of(to.front()) != nullptr) {
     turns_.note_reply(handler_.link_now().steady, peers_.outgoing(to.front()), message.id);
   }
-  const bool is_distant_bulk =
-      has_distant_peers_ && is_bulk(message.body) &&
-      std::ranges::any_of(to, [this](const NodeId& peer) { return peers_.is_distant(peer); });
-  // The usual case: straight into the connection's buffer.
-  const std::size_t bytes = message_bytes(message.body);
-  if (to.size() == 1 && !is_distant_bulk && bytes < kPartBytes) {
-    Bytes* out = output(to.front());
-    if (out == nullptr) ++counters_.sends_missed;
-    return out == nullptr ||
-           encode_message(message, *out, message_bytes_max_, peers_.version_with(to.front()));
-  }
-  // All understand the lowest.
-  std::uint8_t version = peers_.own_version();
-  for (const NodeId& peer : to) version = std::min(version, peers_.version_with(peer));
-  frame_.clear();
-  // With the headers of its parts, and its other fields.
-  frame_.reserve(bytes + bytes / 1024);
-  if (!encode_message(message, frame_, message_bytes_max_, version)) return false;
-  std::shared_ptr<const Bytes> small_parts;
-  if (is_distant_bulk) {
-    small_parts = std::make_shared<const Bytes>(in_small_parts(frame_));
-  }
-  std::shared_ptr<const Bytes> in_parts;
-  if (frame_.size() > kFrameBytesMax) {
-    in_parts = std::make_shared<const Bytes>(std::exchange(frame_, {}));
-  }
-  for (const NodeId& peer : to) {
-    if (small_parts != nullptr && peers_.is_distant(peer)) {
-      send_in_parts(peer, small_parts, kFrameHeaderBytes + kSmallPartBytes);
-    } else if (in_parts != nullptr) {
-      send_in_parts(peer, in_parts, kPartFrameBytes);
-    } else if (Bytes* out = output(peer)) {
-      out->append(frame_);
-    } else {
-      ++counters_.sends_missed;
-    }
-  }
-  return true;
-}
-
-void Links::send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames,
-                          std::size_t part_bytes) {
-  const ConnectionId connection = peers_.outgoing(peer);
-  if (connection == ConnectionId{}) {
-    ++counters_.sends_missed;
-  } else if (Bytes* elsewhere = faults_.divert(peer, handler_.link_now().steady)) {
-    elsewhere->append(*frames);
-  } else {
-    transport_.append_in_parts(connection, frames, part_bytes);
-  }
-}
-
-Bytes* Links::output(const NodeId& peer) {
-  const ConnectionId connection = peers_.outgoing(peer);
-  if (connection == ConnectionId{}) return nullptr;
-  if (Bytes* elsewhere = faults_.divert(peer, handler_.link_now().steady)) return elsewhere;
-  return transport_.output(connection);
+  return output_.send(handler_.link_now().steady, to, message);
 }
 
 std::size_t Links::output_bytes(const NodeId& peer) const {

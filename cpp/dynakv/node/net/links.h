@@ -1,5 +1,5 @@
 // Links: the connections of one node or client as links to named peers: who is at the other end,
-// how far its handshake is, and what passes.
+// how far its handshake is, and what passes. Dialler decides when to dial, and LinkOutput sends.
 //
 // Between two nodes each dials the other: a node sends everything on the connection that it dialled
 // and reads the accepted one. A client's single connection goes both ways. An accepted link is used
@@ -33,8 +33,9 @@
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/base/random.h"
 #include "dynakv/base/timer_queue.h"
-#include "dynakv/node/net/dial_schedule.h"
+#include "dynakv/node/net/dialler.h"
 #include "dynakv/node/net/link_admission.h"
+#include "dynakv/node/net/link_output.h"
 #include "dynakv/node/net/peer_table.h"
 #include "dynakv/node/net/upload_turns.h"
 #include "dynakv/node/support/link_faults.h"
@@ -43,9 +44,6 @@
 #include "dynakv/protocol/messages/rights.h"
 
 namespace dynakv {
-
-/// Why one of two dials to one node ends. It is no fault.
-inline constexpr const char* kReplacedReason = "replaced by another connection";
 
 struct LinksOptions {
   TransportOptions transport;
@@ -108,16 +106,11 @@ struct LinkCounters {
   std::uint64_t handshakes_timed_out = 0;
   std::uint64_t protocol_errors = 0;
   std::uint64_t messages_received = 0;
-  /// Messages for peers that were not connected.
-  std::uint64_t sends_missed = 0;
 };
 
-class Links final : private TransportHandler {
+class Links final : private TransportHandler, private DialledLinks {
  public:
-  struct Target {
-    NodeId id;
-    std::string address;
-  };
+  using Target = Dialler::Target;
 
   Links(AsioReactor& reactor, const LinksOptions& options, LinksHandler& handler, Random random);
 
@@ -125,6 +118,7 @@ class Links final : private TransportHandler {
   const AsioTransport& transport() const { return transport_; }
   const PeerTable& peers() const { return peers_; }
   const LinkCounters& counters() const { return counters_; }
+  std::uint64_t sends_missed() const { return output_.missed_count(); }
   std::uint64_t lost_to_faults() const { return faults_.lost_count(); }
 
   /// All connections are encrypted from now on, and each node proves its name. REQUIRES: none is
@@ -132,10 +126,14 @@ class Links final : private TransportHandler {
   void set_filters(StreamFilters& filters);
 
   /// The peers to keep a dialled link to; others are hung up.
-  void set_targets(const std::vector<Target>& targets);
+  void set_targets(const std::vector<Target>& targets) {
+    dialler_.set_targets(handler_.link_now().steady, targets);
+  }
   /// Addresses to keep dialling, whoever answers there. Once the caller knows who does, that node
   /// becomes a target, and its link stays.
-  void set_contacts(std::vector<std::string> addresses);
+  void set_contacts(std::vector<std::string> addresses) {
+    dialler_.set_contacts(handler_.link_now().steady, std::move(addresses));
+  }
 
   /// Dials a peer that is up once more. The new link stays unused, as the peer's *spare*.
   void dial_spare(const NodeId& peer);
@@ -150,9 +148,7 @@ class Links final : private TransportHandler {
   /// What befalls messages between this node and others from now on.
   void set_faults(const std::vector<LinkFault>& faults);
 
-  /// Encodes the message once, for all of these peers. Other messages pass a large one on its way,
-  /// and between datacenters they pass all bulk data.
-  /// False: it is larger than they take.
+  /// See LinkOutput::send().
   bool send(std::span<const NodeId> to, const Message& message);
   /// Of the connection that carries messages to this client; null if there is none.
   const ClientProof* proof_of(const NodeId& client) const;
@@ -160,9 +156,8 @@ class Links final : private TransportHandler {
   std::string address_of(const NodeId& client) const {
     return transport_.remote_address(peers_.outgoing(client));
   }
-  /// Where to append frames for this peer; nullptr when it is not connected. One frame at a time,
-  /// because each may meet a fault of its own.
-  Bytes* output(const NodeId& peer);
+  /// See LinkOutput::buffer_of().
+  Bytes* output(const NodeId& peer) { return output_.buffer_of(handler_.link_now().steady, peer); }
   /// Bytes that wait to be sent to this peer.
   std::size_t output_bytes(const NodeId& peer) const;
   /// Bytes that all connections hold: unfinished messages, and what waits to be sent.
@@ -235,11 +230,8 @@ class Links final : private TransportHandler {
   void count_input(Link& link, std::size_t bytes) {
     input_bytes_ += bytes - std::exchange(link.input_bytes, bytes);
   }
-  void send_in_parts(const NodeId& peer, const std::shared_ptr<const Bytes>& frames,
-                     std::size_t part_bytes);
-  ConnectionId dial(const NodeId& id, const std::string& address, ConnectionId caller = {});
-  void call_back(const Link& link);
-  void dial_contacts(Instant now);
+  ConnectionId dial(const NodeId& id, const std::string& address, ConnectionId caller) override;
+  bool has_dialled(const std::string& address) const override;
   void send_hello(Link& link);
   /// Tells the handler, unless the link's handshake had succeeded.
   void report_failure(const Link& link, const std::string& remote, const std::string& reason);
@@ -255,20 +247,16 @@ class Links final : private TransportHandler {
   void refuse(Link& link, Refusal refusal);
   /// Forgets the link and tells who needs to know.
   void forget(ConnectionId connection, const std::string& reason);
-  void hang_up(ConnectionId connection, const std::string& reason);
-  void erase_if_idle(const NodeId& id);
+  void hang_up(ConnectionId connection, const std::string& reason) override;
 
   const Duration handshake_timeout_;
-  const std::size_t message_bytes_max_;
   const Login login_;
   LinksHandler& handler_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Link>> links_;
   PeerTable peers_;
   std::size_t up_count_ = 0;
-  std::size_t target_count_ = 0;
-  bool has_distant_peers_ = false;
   TimerQueue<ConnectionId> handshakes_;
-  DialSchedule dials_;
+  Dialler dialler_;
   LinkAdmission admission_;
   UploadTurns turns_;
   /// When the clients that wait for a turn are next told so.
@@ -279,8 +267,7 @@ class Links final : private TransportHandler {
   LinkFaults faults_;
   /// Decoded, and not yet handled.
   std::vector<Message> ahead_;
-  /// Reused for messages that go to several peers.
-  Bytes frame_;
+  LinkOutput output_;
   /// Last: its end may not call into what is gone already.
   AsioTransport transport_;
 };

@@ -30,7 +30,6 @@ class PeerTable {
     bool settled = false;
     /// What it speaks, by its last Hello.
     std::uint8_t wire_version = kWireVersionOldest;
-    bool is_client = false;
     /// A node in another datacenter than this node's.
     bool is_distant = false;
   };

@@ -12,7 +12,6 @@
 #include "dynakv/node/disk/discardable_store.h"
 #include "dynakv/node/net/reported_settings.h"
 #include "dynakv/node/observe/activity_report.h"
-#include "dynakv/node/observe/slow_requests.h"
 #include "dynakv/node/resp/execution/interpreter.h"
 #include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
@@ -60,12 +59,11 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::shared_ptr<DurableStore> sto
               .wire_version = options.wire_version,
               .client_count_max = options.client_count_max},
              *this, random.stream("links")),
-      hot_keys_(random.stream("hot keys")),
-      traffic_(random.stream("traffic")),
+      observer_(options_, links_, log_, random),
       backups_(*store_, options_, [this] { reactor_.wake(); }) {
   if (serves_data_ || !options_.http.empty()) {
     service_ = std::make_unique<DataService>(options_, random.stream("data service"));
-    service_->set_meter(traffic_);
+    observer_.follow(*service_);
     service_->set_slice([this] { return is_slice_over(); });
     service_->peers().connect({[this] { return callable_peers(); },
                                [this](const NodeId& id) { return core().is_suspect(id); },
@@ -146,17 +144,15 @@ Status NodeLoop::listen() {
   const auto listening = links_.transport().listen(options_.listen, any_interface);
   if (!listening) return fail(listening.error());
   address_ = options_.advertise.empty() ? *listening : options_.advertise;
-  const bool logs_slow = options_.slow_request > Duration{};
-  if (logs_slow || !options_.http.empty()) meter_ = std::make_unique<RequestMeter>(logs_slow);
   return frontends_.open({.options = options_,
                           .node_address = address_,
                           .host = *this,
                           .platform = system_platform(reactor_),
                           .problems = monitor_,
                           .tls = access_.tls(),
-                          .meter = meter_.get(),
+                          .meter = observer_.meter(),
                           .service = service_.get(),
-                          .hot_keys = &hot_keys_},
+                          .hot_keys = &observer_.hot_keys()},
                          any_interface);
 }
 
@@ -252,7 +248,7 @@ void NodeLoop::run_timers() {
   const Now now = link_now();
   runner_->wake(now);
   if (finder_->advance(now)) {
-    peers_changed_ = true;
+    peers_.note_change();
     follow_peers();
   }
   if (const auto& failure = finder_->failure()) stop_for_good(*failure);
@@ -321,50 +317,11 @@ void NodeLoop::release() {
 void NodeLoop::send(Send& effect) {
   if (auto* status = get_if<StatusReply>(&effect.message.body)) add_own_counters(*status);
   write_replies_ += holds_alternative<WriteReply>(effect.message.body) ? 1U : 0U;
-  const ExplainRecord record =
-      meter_ == nullptr ? nullptr : meter_->take_record(effect.to.front(), effect.message);
-  if (service_ != nullptr && effect.to.size() == 1 && effect.to.front() == service_->id()) {
-    note_reply(effect, record);
-    return service_->receive(std::move(effect.message));
-  }
-  if (!sender_.send(effect)) return;
-  traffic_.note_reply(link_now().steady, effect.to.front(), effect.message);
-  note_reply(effect, record);
-}
-
-void NodeLoop::note_reply(const Send& effect, const ExplainRecord& record) {
-  if (meter_ == nullptr) return;
-  const auto ended = meter_->note_reply(link_now().steady, effect.to.front(), effect.message);
-  const bool is_slow = ended && options_.slow_request > Duration{} &&
-                       ended->took >= options_.slow_request && log_.is_on(LogLevel::warning);
-  if (!is_slow) return;
-  const std::string client = describe_client({effect.to.front(), effect.message.id});
-  log_.write(LogLevel::warning, describe_slow(*ended, record, core().layout(), client));
-}
-
-std::string NodeLoop::describe_client(const Origin& request) const {
-  const bool is_local = service_ != nullptr && request.node == service_->id();
-  const ClientProof* proof = links_.proof_of(request.node);
-  const BytesView user = is_local           ? service_->user_of(request.request)
-                         : proof != nullptr ? user_of(*proof)
-                                            : BytesView();
-  return (user.empty() ? "a client" : "user " + printable(user)) +
-         (is_local ? " of Redis or HTTP" : " at " + links_.address_of(request.node));
-}
-
-void NodeLoop::note_request(const NodeId& from, Message& message) {
-  const Instant now = link_now().steady;
-  // The service counts its callers' operations itself, since it knows their users.
-  const bool is_local = service_ != nullptr && from == service_->id();
-  const ClientProof* proof = access_.tls() != nullptr ? links_.proof_of(from) : nullptr;
-  const BytesView user = proof != nullptr ? user_of(*proof) : BytesView();
-  for_each_client_request(message, &core(), [&](const ClientRequest& request) {
-    // Programs have no key here; their front end notes theirs.
-    if (!request.key.empty() && hot_keys_.samples())
-      hot_keys_.add(now, request.keyspace, request.key);
-    if (!is_local) traffic_.note_request(now, from, user, request);
-  });
-  if (meter_ != nullptr) meter_->note_message(now, from, message, &core());
+  const ExplainRecord record = observer_.take_record(effect);
+  const bool is_local = effect.to.size() == 1 && observer_.is_local(effect.to.front());
+  if (!is_local && !sender_.send(effect)) return;
+  observer_.note_reply(link_now().steady, effect, record, core());
+  if (is_local) service_->receive(std::move(effect.message));
 }
 
 void NodeLoop::arm_alarm() {
@@ -375,40 +332,19 @@ void NodeLoop::arm_alarm() {
   if (next != Instant::far_future()) reactor_.set_alarm(next, system_now().steady);
 }
 
-void NodeLoop::follow_peers() {
-  const std::uint64_t revision = core().peers_revision();
-  if (!std::exchange(peers_changed_, false) && revision == followed_peers_) return;
-  followed_peers_ = revision;
-  std::vector<Links::Target> targets;
-  std::vector<std::string> contacts;
-  for (Member& peer : core().peers()) {
-    if (peer.id.is_nil()) {
-      contacts.push_back(std::move(peer.address));
-    } else {
-      targets.push_back({peer.id, std::move(peer.address)});
-    }
-  }
-  links_.set_targets(targets);
-  if (core().layout() == nullptr) {
-    contacts.insert(contacts.end(), finder_->contacts().begin(), finder_->contacts().end());
-  }
-  // Setting them again would dial at once, so a node that refuses this one would get no rest.
-  if (std::exchange(contacts_, contacts) != contacts) links_.set_contacts(std::move(contacts));
-}
-
 void NodeLoop::adopt_layout(const Layout& layout, std::function<void(const Status&)> done) {
-  peers_changed_ = true;
+  peers_.note_change();
   runner_->adopt_layout(link_now(), layout, std::move(done));
 }
 
 void NodeLoop::form_cluster(const FirstCluster& first, std::function<void(const Status&)> done) {
-  peers_changed_ = true;
+  peers_.note_change();
   runner_->form_cluster(link_now(), first, std::move(done));
 }
 
 void NodeLoop::handle_peer_up(const Hello& hello) {
   // While a cluster forms, this is how its members' ids become known.
-  peers_changed_ = true;
+  peers_.note_change();
   runner_->handle_peer_up(link_now(), hello);
   log_.write(LogLevel::info, "connected to " + printable(hello.name));
   finder_->note_peer_up(hello);
@@ -451,15 +387,14 @@ void NodeLoop::handle_peer_message(const NodeId& from, Message&& message) {
     if (service_ == nullptr) return;
     return service_->peers().handle_answer({from, message.id}, std::move(answer->payload));
   }
-  note_request(from, message);
+  observer_.note_request(link_now().steady, from, message, core());
   enter_core([&] { runner_->handle_message(link_now(), from, std::move(message)); });
 }
 
 void NodeLoop::report_activity(const Origin& client) {
   const ClientProof* proof = links_.proof_of(client.node);
   if (proof == nullptr) return;
-  NodeActivity activity{.hot_keys = hot_keys_.report(link_now().steady)};
-  traffic_.report(link_now().steady, activity);
+  NodeActivity activity = observer_.activity(link_now().steady);
   Send answer({client.node}, client.request, activity_reply(core(), std::move(activity), *proof));
   (void)sender_.send(answer);
 }
@@ -486,7 +421,7 @@ void NodeLoop::handle_message_skipped(const NodeId& from, RequestId id) {
 }
 
 void NodeLoop::handle_refusal(const Refusal& refusal) {
-  peers_changed_ = true;
+  peers_.note_change();
   board_.edit([&](NodeBoard& board) { board.refusal = refusal.error.message; });
   const IdentityClaim& claim = refusal.claim;
   if (!claim.by.is_nil() && claim.cluster == options_.cluster_on_disk) {
@@ -501,7 +436,7 @@ void NodeLoop::handle_refusal(const Refusal& refusal) {
   log_.write(LogLevel::warning,
              "taking over the identity of the lost node with this name, and recovering its data");
   links_.hang_up_all("the node has a new identity");
-  contacts_.clear();
+  peers_.forget_contacts();
 }
 
 void NodeLoop::handle_dial_failed(const std::string& address, const std::string& reason) {
@@ -539,8 +474,8 @@ NodeStatus NodeLoop::status() const {
                     .slots = core().slots_owned(),
                     .counters = core().counters(),
                     .buckets = core().top_buckets(kTopBucketCount),
-                    .user_traffic = traffic_.users().totals(),
-                    .bucket_traffic = traffic_.buckets().totals()};
+                    .user_traffic = observer_.traffic().users().totals(),
+                    .bucket_traffic = observer_.traffic().buckets().totals()};
   if (const Layout* layout = core().layout()) {
     status.layout = layout->version;
     status.is_cut_off = !core().availability().serves_any(options_.resp_uses_local_quorum);
@@ -552,15 +487,15 @@ NodeStatus NodeLoop::status() const {
 }
 
 std::map<std::string, std::uint64_t> NodeLoop::own_counters() const {
-  const LoopCounters counted{disk_ != nullptr ? disk_->sync_count() : 0, sender_.too_large_count(),
-                             requests_skipped_, write_replies_};
+  const LoopCounters counted{
+      .syncs = disk_ != nullptr ? disk_->sync_count() : 0,
+      .frames_too_large = sender_.too_large_count(),
+      .requests_skipped = requests_skipped_,
+      .write_replies = write_replies_,
+      .frontend_denials = service_ != nullptr ? service_->requests_denied() : 0,
+      .last_backup_time = backups_.last_backup().started_at()};
   auto values = monitor_.counters({counted, reactor_, links_, access_, backpressure_, *runner_});
   values.merge(disk_watch_.counters(*runner_));
-  values["node.last_backup_time"] = backups_.last_backup().started_at();
-  values["node.value_bytes_max"] = options_.protocol.admission.value_bytes_max;
-  values["node.sibling_count_max"] = options_.protocol.coordinators.sibling_count_max;
-  values["node.object_bytes_max"] = options_.protocol.coordinators.object_bytes_max;
-  if (service_ != nullptr) values["node.requests_denied"] += service_->requests_denied();
   frontends_.add_to(values);
   return values;
 }

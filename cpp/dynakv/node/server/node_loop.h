@@ -23,14 +23,13 @@
 #include "dynakv/node/net/links.h"
 #include "dynakv/node/net/message_sender.h"
 #include "dynakv/node/observe/disk_watch.h"
-#include "dynakv/node/observe/hot_keys.h"
 #include "dynakv/node/observe/node_status.h"
-#include "dynakv/node/observe/request_meter.h"
-#include "dynakv/node/observe/traffic_meter.h"
 #include "dynakv/node/server/cluster_finder.h"
 #include "dynakv/node/server/frontends.h"
 #include "dynakv/node/server/node_board.h"
 #include "dynakv/node/server/node_monitor.h"
+#include "dynakv/node/server/peer_follower.h"
+#include "dynakv/node/server/request_observer.h"
 #include "dynakv/node/support/log.h"
 #include "dynakv/node/support/mailbox.h"
 #include "dynakv/protocol/core/step_runner.h"
@@ -138,13 +137,9 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   bool has_service_work() const;
   bool is_slice_over() const;
   void send(Send& effect);
-  void note_reply(const Send& effect, const ExplainRecord& record);
-  void note_request(const NodeId& from, Message& message);
-  /// For the log.
-  std::string describe_client(const Origin& request) const;
   void report_activity(const Origin& client);
   Bytes answer_call(BytesView payload) const;
-  void follow_peers();
+  void follow_peers() { peers_.follow(core(), finder_->contacts()); }
   /// The other nodes that can be sent a PeerCall now.
   ShortList<NodeId> callable_peers() const;
   void arm_alarm();
@@ -170,11 +165,6 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   Instant drained_by_ = Instant::far_future();
   /// When the front ends must leave the rest of their work to the next turn.
   Instant slice_end_;
-  /// Whom to be connected to may have changed.
-  bool peers_changed_ = true;
-  std::uint64_t followed_peers_ = 0;
-  /// The addresses that are dialled without a known ID.
-  std::vector<std::string> contacts_;
   std::uint64_t requests_skipped_ = 0;
   std::uint64_t write_replies_ = 0;
 
@@ -187,12 +177,10 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   LoginChanges logins_;
   Links links_;
   std::optional<ClusterFinder> finder_;
+  PeerFollower peers_{links_};
   Backpressure backpressure_{options_, links_};
   MessageSender sender_{links_, backpressure_, [this](Send& effect) { send(effect); }};
-  /// Null unless the node has an HTTP port or logs slow requests.
-  std::unique_ptr<RequestMeter> meter_;
-  HotKeys hot_keys_;
-  TrafficMeter traffic_;
+  RequestObserver observer_;
   /// Null without a front end.
   std::unique_ptr<DataService> service_;
   Frontends frontends_;

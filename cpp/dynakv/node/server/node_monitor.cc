@@ -25,7 +25,7 @@ std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& source
   count("steps", steps.steps);
   count("batches", steps.batches);
   count("syncs", sources.loop.syncs);
-  count("sends_dropped", pressure.sends_dropped + links.sends_missed);
+  count("sends_dropped", pressure.sends_dropped + sources.links.sends_missed());
   count("frames_too_large", sources.loop.frames_too_large);
   count("reading_pauses", pressure.reading_pauses);
   count("disk_full_retries", steps.disk_full_retries);
@@ -50,7 +50,7 @@ std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& source
   count("requests_skipped", sources.loop.requests_skipped);
   count("write_replies", sources.loop.write_replies);
   count("connections_closed_full", pressure.connections_closed_full);
-  count("requests_denied", sources.access.requests_denied());
+  count("requests_denied", sources.access.requests_denied() + sources.loop.frontend_denials);
   count("handshakes_failed", handshakes_failed_);
   count("resource_shortages", resource_shortages_);
   count("logins_failed", logins_failed_);
@@ -58,6 +58,10 @@ std::map<std::string, std::uint64_t> NodeMonitor::counters(const Sources& source
   const bool differs_from_peer = std::ranges::any_of(
       with_other_settings_, [this](const NodeId& peer) { return members_.contains(peer); });
   count("settings_differ", differs_from_peer || lacks_replicas_ || !placement_warning_.empty());
+  count("last_backup_time", sources.loop.last_backup_time);
+  count("value_bytes_max", options_.protocol.admission.value_bytes_max);
+  count("sibling_count_max", options_.protocol.coordinators.sibling_count_max);
+  count("object_bytes_max", options_.protocol.coordinators.object_bytes_max);
   count("start_time", static_cast<std::uint64_t>(started_at_.milliseconds / 1000));
   return values;
 }

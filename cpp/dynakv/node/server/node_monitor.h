@@ -23,6 +23,8 @@ struct LoopCounters {
   std::uint64_t frames_too_large = 0;
   std::uint64_t requests_skipped = 0;
   std::uint64_t write_replies = 0;
+  std::uint64_t frontend_denials = 0;
+  std::uint64_t last_backup_time = 0;
 };
 
 class NodeMonitor final : public ConnectionProblems {
