@@ -52,7 +52,7 @@ dynakv_add_sockets(USES base domain protocol system
 dynakv_add_layer(domain USES base)
 dynakv_add_system(USES base THIRD_PARTY Threads::Threads)
 dynakv_add_log(${dynakv_spdlog})
-dynakv_add_layer(base THIRD_PARTY dynakv_abseil dynakv_expected dynakv_xxhash)
+dynakv_add_layer(base THIRD_PARTY dynakv_abseil dynakv_boost dynakv_expected dynakv_xxhash)
 # With -Og, GCC cannot inline what xxHash 0.8.3 requires it to.
 target_compile_options(dynakv_base PRIVATE $<$<CONFIG:Quick>:-O2>)
 dynakv_wrap_new()

@@ -75,6 +75,7 @@ dynakv_header_target(dynakv_asio ${ASIO_INCLUDE_DIR} Threads::Threads)
 dynakv_header_target(dynakv_beast ${BOOST_INCLUDE_DIR} Threads::Threads)
 # Boost 1.74 would use std::result_of, which libc++ has removed.
 target_compile_definitions(dynakv_beast INTERFACE BOOST_ASIO_HAS_STD_INVOKE_RESULT)
+dynakv_header_target(dynakv_boost ${BOOST_INCLUDE_DIR})
 dynakv_header_target(dynakv_cereal ${CEREAL_INCLUDE_DIR})
 dynakv_header_target(dynakv_expected ${EXPECTED_INCLUDE_DIR})
 dynakv_header_target(dynakv_xxhash ${XXHASH_INCLUDE_DIR})

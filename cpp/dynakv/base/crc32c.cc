@@ -1,5 +1,6 @@
 // CRC-32C, by the processor's own instruction where it has one (x86 with SSE 4.2, and ARM),
-// otherwise by a table of 256 entries. Debian 12 packages no C++ library for it.
+// otherwise by a table of 256 entries. Debian has crcutil and ISA-L, but the wheel of each platform
+// would have to bundle one.
 #include <array>
 #include <cstring>
 

@@ -5,6 +5,8 @@
 #include "dynakv/domain/object/entry.h"
 #include "sim_run/frontends/dialect.h"
 
+#include "dynakv/base/text.h"
+
 namespace dynakv::frontend_sim {
 namespace {
 
@@ -99,12 +101,11 @@ Bytes framed(const HttpMessage& message, bool closes, Random& random) {
     return bytes + "Content-Length: " + std::to_string(message.body.size()) + "\r\n\r\n" +
            message.body;
   }
-  constexpr BytesView kHexDigits = "0123456789abcdef";
   bytes += "Transfer-Encoding: chunked\r\n\r\n";
   for (BytesView rest = message.body; !rest.empty();) {
     const BytesView chunk = rest.substr(0, 1 + random.below(255));
     rest.remove_prefix(chunk.size());
-    bytes += {kHexDigits[chunk.size() / 16], kHexDigits[chunk.size() % 16], '\r', '\n'};
+    bytes += to_hex(Bytes(1, static_cast<char>(chunk.size()))) + "\r\n";
     bytes.append(chunk).append("\r\n");
   }
   return bytes + "0\r\n\r\n";

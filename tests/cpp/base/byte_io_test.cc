@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "dynakv/base/random.h"
-#include "tests/cpp/support/hex.h"
+#include "dynakv/base/text.h"
 
 namespace dynakv {
 namespace {

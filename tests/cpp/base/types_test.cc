@@ -10,6 +10,7 @@
 #include "dynakv/base/error_code.h"
 #include "dynakv/base/random.h"
 #include "dynakv/base/result.h"
+#include "dynakv/base/text.h"
 #include "dynakv/base/time.h"
 #include "tests/cpp/support/check_guard.h"
 
@@ -52,6 +53,20 @@ TEST(Slot, ArcsAreEqualAndCoverTheRing) {
     // Wraps around for the first slot, as the ring does.
     const std::size_t before = (i + kSlotCount - 1) % kSlotCount;
     ASSERT_EQ(slot_of(static_cast<Token>(first - 1)), static_cast<Slot>(before));
+  }
+}
+
+TEST(Bytes, HaveTwoHexDigitsEach) {
+  EXPECT_EQ(to_hex(Bytes("\0\x7f\xab", 3)), "007fab");
+  EXPECT_EQ(to_upper_hex("\xff/"), "FF2F");
+}
+
+TEST(Bytes, AreUtf8OnlyIfEveryCharacterIsWellFormed) {
+  for (const BytesView good : {"", "a\x7f", "ü日本🙂", "\xf4\x8f\xbf\xbf"})
+    EXPECT_TRUE(is_utf8(good));
+  // Cut off, a stray continuation, an overlong form, a surrogate, and beyond the last character.
+  for (const BytesView bad : {"a\xc3", "\x80", "\xc0\xaf", "\xed\xa0\x80", "\xf4\x90\x80\x80"}) {
+    EXPECT_FALSE(is_utf8(bad)) << printable(bad);
   }
 }
 

@@ -41,13 +41,22 @@ ADAPTER_LIBRARIES = {
     "rocksdb": ("rocksdb/",),
     "cereal": ("cereal/",),
     "openssl": ("openssl/",),
-    "beast": ("boost/",),
+    "beast": ("boost/beast/",),
     "lua": ("lua5.1/",),
 }
 
 # Folder -> rule. Keys are relative to cpp/.
 LAYERS = {
-    "dynakv/base": Layer(third_party=("xxhash.h", "tl/expected.hpp", "absl/", "arm_acle.h")),
+    "dynakv/base": Layer(
+        third_party=(
+            "xxhash.h",
+            "tl/expected.hpp",
+            "absl/",
+            "arm_acle.h",
+            "boost/algorithm/",
+            "boost/nowide/",
+        )
+    ),
     "dynakv/domain": Layer(uses("base")),
     "dynakv/protocol": Layer(uses("base", "domain")),
     "dynakv/adapters": Layer(

@@ -291,3 +291,12 @@ def test_responses_conform_to_the_openapi_document(tmp_path):
             command, cwd=Path(tmp_path), capture_output=True, text=True, timeout=280
         )
     assert done.returncode == 0, done.stdout[-6000:] + done.stderr
+
+
+@pytest.mark.parametrize(
+    ("character", "shown"), [("é", "é"), ("\x9b", r"\xc2\x9b"), ("\u202e", r"\xe2\x80\xae")]
+)
+def test_an_error_quotes_letters_and_escapes_control_characters(api, character, shown):
+    answer = api.get("/buckets/b/keys/k", params={f"a{character}b": "1"})
+    assert answer.status_code == 400
+    assert f"a{shown}b" in answer.json()["detail"]

@@ -6,6 +6,7 @@
 
 #include "dynakv/adapters/lua/lua_json.h"
 #include "dynakv/adapters/lua/lua_support.h"
+#include "dynakv/base/text.h"
 
 namespace dynakv::lua {
 namespace {
@@ -61,7 +62,6 @@ class JsonEncoder {
   void add_string(BytesView text) {
     constexpr BytesView kEscaped = "\"\\/\b\f\n\r\t";
     constexpr BytesView kLetters = "\"\\/bfnrt";
-    constexpr BytesView kDigits = "0123456789abcdef";
     out_.add('"');
     std::size_t copied = 0;
     for (std::size_t i = 0; i < text.size(); ++i) {
@@ -74,8 +74,7 @@ class JsonEncoder {
         out_.add(kLetters[known]);
       } else {
         out_.add("\\u00");
-        out_.add(kDigits[byte / 16]);
-        out_.add(kDigits[byte % 16]);
+        out_.add(to_hex(text.substr(i, 1)));
       }
     }
     out_.add(text.substr(copied));

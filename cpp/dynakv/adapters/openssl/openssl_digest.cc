@@ -7,6 +7,7 @@
 #include <array>
 
 #include "dynakv/adapters/openssl/openssl_section.h"
+#include "dynakv/base/text.h"
 
 namespace dynakv {
 namespace {
@@ -25,13 +26,10 @@ Bytes sha256(BytesView bytes) {
 }
 
 Bytes sha1_hex(BytesView bytes) {
-  constexpr BytesView kDigits = "0123456789abcdef";
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
   const OpensslSection section;
   SHA1(raw(bytes), bytes.size(), digest.data());
-  Bytes text;
-  for (const unsigned char byte : digest) text += {kDigits[byte >> 4], kDigits[byte & 15]};
-  return text;
+  return to_hex({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 Bytes encode_base64(BytesView bytes) {

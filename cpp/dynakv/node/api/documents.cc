@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "dynakv/adapters/openssl/openssl_digest.h"
+#include "dynakv/base/text.h"
 #include "dynakv/domain/object/context_token.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/observation.h"
@@ -40,41 +41,6 @@ void check_structure(BytesView text) {
       refuse("the JSON has more than " + std::to_string(kJsonElementCountMax) + " elements");
     }
   }
-}
-
-/// The size of the UTF-8 sequence with which the bytes begin; 0 if it is invalid (RFC 3629).
-std::size_t sequence_bytes(BytesView bytes) {
-  const auto at = [bytes](std::size_t i) { return static_cast<unsigned char>(bytes[i]); };
-  if (at(0) < 0x80) return 1;
-  const std::size_t size = at(0) < 0xe0 ? 2 : at(0) < 0xf0 ? 3 : 4;
-  if (at(0) < 0xc2 || at(0) > 0xf4 || bytes.size() < size) return 0;
-  const int least = at(0) == 0xe0 ? 0xa0 : at(0) == 0xf0 ? 0x90 : 0x80;
-  const int most = at(0) == 0xed ? 0x9f : at(0) == 0xf4 ? 0x8f : 0xbf;
-  if (at(1) < least || at(1) > most) return 0;
-  for (std::size_t i = 2; i < size; ++i) {
-    if ((at(i) & 0xc0) != 0x80) return 0;
-  }
-  return size;
-}
-
-/// Messages quote names with printable(). JSON can show their letters as the user wrote them.
-std::string with_letters(BytesView message) {
-  constexpr std::size_t kEscapeBytes = 4;
-  std::string text;
-  while (!message.empty()) {
-    Bytes escaped;
-    for (BytesView rest = message;
-         escaped.size() < 4 && rest.size() >= kEscapeBytes && rest.starts_with("\\x");
-         rest.remove_prefix(kEscapeBytes)) {
-      unsigned char byte = 0;
-      std::from_chars(rest.data() + 2, rest.data() + kEscapeBytes, byte, 16);
-      escaped += static_cast<char>(byte);
-    }
-    const std::size_t size = escaped.empty() ? 0 : sequence_bytes(escaped);
-    text += size > 1 ? BytesView(escaped).substr(0, size) : message.substr(0, 1);
-    message.remove_prefix(size > 1 ? size * kEscapeBytes : 1);
-  }
-  return text;
 }
 
 int status_of(ErrorCode code) {
@@ -152,15 +118,6 @@ HttpAnswer json_answer(const Json& document) {
   return {200, text_of(document) + "\n", "application/json"};
 }
 
-bool is_utf8(BytesView bytes) {
-  while (!bytes.empty()) {
-    const std::size_t size = sequence_bytes(bytes);
-    if (size == 0) return false;
-    bytes.remove_prefix(size);
-  }
-  return true;
-}
-
 Json bytes_json(BytesView bytes) {
   if (is_utf8(bytes)) return bytes;
   return Json::object({{"base64", encode_base64(bytes)}});
@@ -199,7 +156,7 @@ Json problem_json(int status, std::string_view code, const std::string& detail) 
   return {{"type", "urn:dynakv:error:" + std::string(code)},
           {"title", title},
           {"status", status},
-          {"detail", with_letters(detail)},
+          {"detail", detail},
           {"code", code},
           {"in_doubt", false}};
 }

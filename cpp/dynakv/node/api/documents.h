@@ -31,7 +31,6 @@ void check_members(const Json& object, std::initializer_list<std::string_view> n
 std::string text_of(const Json& document);
 HttpAnswer json_answer(const Json& document);
 
-bool is_utf8(BytesView bytes);
 Json bytes_json(BytesView bytes);
 /// `what` names it in an error.
 Bytes bytes_from(const Json& json, std::string_view what);

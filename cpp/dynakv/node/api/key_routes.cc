@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/base/text.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/reader_view.h"
 #include "dynakv/node/api/documents.h"

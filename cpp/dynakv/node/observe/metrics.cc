@@ -6,6 +6,7 @@
 #include <map>
 #include <string_view>
 
+#include "dynakv/base/text.h"
 #include "dynakv/domain/layout/layout.h"
 #include "dynakv/protocol/messages/admin/peer_state.h"
 #include "dynakv/protocol/strong/catch_up/database_replicas.h"
@@ -275,12 +276,11 @@ void add_requests(std::string& text, const RequestMeter& requests) {
 
 /// A name as a label value. Control characters, backslashes and non-ASCII bytes appear as \xNN.
 std::string label_value(BytesView name) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string value;
   for (const char each : name) {
     const auto byte = static_cast<unsigned char>(each);
     if (byte < 0x20 || byte > 0x7e || each == '\\') {
-      value += {'\\', '\\', 'x', kDigits[byte >> 4], kDigits[byte & 0xf]};
+      value += "\\\\x" + to_hex({&each, 1});
       continue;
     }
     if (each == '"') value += '\\';

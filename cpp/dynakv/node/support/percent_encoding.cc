@@ -3,6 +3,8 @@
 #include <charconv>
 #include <cstdint>
 
+#include "dynakv/base/text.h"
+
 namespace dynakv {
 
 std::optional<Bytes> without_percents(BytesView text) {
@@ -24,15 +26,13 @@ std::optional<Bytes> without_percents(BytesView text) {
 }
 
 std::string with_percents(BytesView bytes) {
-  constexpr BytesView kHexDigits = "0123456789ABCDEF";
   std::string text;
   for (const char c : bytes) {
-    const auto byte = static_cast<std::uint8_t>(c);
     const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
     if (is_letter || BytesView("0123456789-._~").find(c) != BytesView::npos) {
       text += c;
     } else {
-      text += {'%', kHexDigits[byte >> 4], kHexDigits[byte & 0xf]};
+      text += '%' + to_upper_hex({&c, 1});
     }
   }
   return text;

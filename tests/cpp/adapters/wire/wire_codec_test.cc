@@ -9,6 +9,7 @@
 
 #include "dynakv/adapters/wire/wire_sampler.h"
 #include "dynakv/base/hash.h"
+#include "dynakv/base/text.h"
 #include "dynakv/protocol/messages/client/error_reply.h"
 #include "dynakv/protocol/messages/client/get_reply.h"
 #include "dynakv/protocol/messages/client/get_request.h"
@@ -23,7 +24,6 @@
 #include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "tests/cpp/adapters/wire/wire_allocation_count.h"
-#include "tests/cpp/support/hex.h"
 
 namespace dynakv {
 namespace {

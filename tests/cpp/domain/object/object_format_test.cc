@@ -4,8 +4,8 @@
 
 #include <ctime>
 
+#include "dynakv/base/text.h"
 #include "tests/cpp/support/check_guard.h"
-#include "tests/cpp/support/hex.h"
 #include "tests/cpp/support/samples.h"
 
 namespace dynakv::test {
