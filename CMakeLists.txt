@@ -63,7 +63,6 @@ endif()
 if(DYNAKV_TESTS OR NOT DYNAKV_PYTHON)
   dynakv_add_sim_run(USES base domain protocol adapters sim
                      THIRD_PARTY dynakv_rocksdb Threads::Threads)
-  dynakv_add_tools(USES base domain)
 endif()
 
 if(DYNAKV_BENCH AND NOT DYNAKV_PYTHON)
@@ -79,7 +78,6 @@ if(DYNAKV_TESTS)
   # What a test folder links; a folder that is not named here links everything.
   set(dynakv_test_uses_base base)
   set(dynakv_test_uses_domain base domain)
-  set(dynakv_test_uses_tools base domain)
   set(dynakv_test_uses_protocol base domain protocol adapters)  # for the memory store
   set(dynakv_test_uses_adapters base domain protocol adapters sim)  # store contract suite
   set(dynakv_test_uses_sim base domain protocol adapters sim)

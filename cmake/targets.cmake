@@ -6,7 +6,6 @@
 #   cpp/dynakv/adapters/system/*.cc  library dynakv_system, with the sources for this system
 #   cpp/sim_run/*.cc                 program dynakv_sim_run, and library dynakv_sim_store for tests
 #   cpp/sim_run/frontends/*.cc       library dynakv_sim_frontends, for that program and for tests
-#   cpp/tools/<x>.cc                 program dynakv_<x>
 #   cpp/bench/*.cc                   program dynakv_bench; needs one *_main.cc
 #   cpp/socket_load/socket_load.cc   program dynakv_socket_load
 #   cpp/dynakv/bindings/**/*.cc      Python module dynakv._core (only with DYNAKV_PYTHON)
@@ -129,17 +128,6 @@ function(dynakv_add_sim_run)
   target_link_libraries(dynakv_sim_frontends PUBLIC ${arg_USES} dynakv_node)
   add_executable(dynakv_sim_run ${PROJECT_SOURCE_DIR}/cpp/sim_run/sim_main.cc)
   dynakv_link(dynakv_sim_run sim_store sim_frontends)
-endfunction()
-
-# dynakv_add_tools(USES <layer>...)
-function(dynakv_add_tools)
-  cmake_parse_arguments(PARSE_ARGV 0 arg "" "" "USES")
-  file(GLOB tools CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cpp/tools/*.cc)
-  foreach(tool IN LISTS tools)
-    get_filename_component(stem ${tool} NAME_WE)
-    add_executable(dynakv_${stem} ${tool})
-    dynakv_link(dynakv_${stem} ${arg_USES})
-  endforeach()
 endfunction()
 
 # dynakv_add_bench(USES <layer>...)

@@ -32,13 +32,6 @@ foreign_tests() {
 # portable_tests <program that runs its Python>
 portable_tests() { foreign_tests "$1" "${PYTEST_WORKERS[@]}" @tests/portable_tests.txt; }
 
-stage_without_rocksdb_build() { configure_and_build without-rocksdb _core; }
-stage_without_rocksdb() {
-  stage_without_rocksdb_build
-  make_borrowing_venv build/without-rocksdb
-  portable_tests "$PWD/build/without-rocksdb/venv/bin/python"
-}
-
 stage_windows_build() { need_micromamba; ./dev wheel --platform windows "$WINE_PYTHON"; }
 stage_windows() {
   PACKAGES+=(wine wine64)

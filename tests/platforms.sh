@@ -1,18 +1,14 @@
 #!/usr/bin/env bash
-# Builds and runs the storage and node tests on other platforms. Run it as ./dev platforms.
+# Builds and runs the storage and node tests on Debian 13: platforms.sh build, or platforms.sh test.
 #
-# Each platform has a folder in build/platforms/ with its toolchain, a copy of the sources and a
-# build tree. All three are kept, so a second run compiles only what changed. Delete the folder to
-# get the newest packages.
+# build/platforms/debian-13 has the toolchain, a copy of the sources and a build tree. All three are
+# kept, so a second run compiles only what changed. Delete the folder to get the newest packages.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-PLATFORMS=(debian-13 conda-forge)
 DEBIAN_PACKAGES=(g++ cmake ninja-build librocksdb-dev libssl-dev libboost-dev libabsl-dev
   libasio-dev libcereal-dev libxxhash-dev libexpected-dev libspdlog-dev
   nlohmann-json3-dev liblua5.1-0-dev lua-bitop-dev libgtest-dev)
-CONDA_PACKAGES=(gxx_linux-64 cmake ninja rocksdb openssl libboost-headers nlohmann_json libabseil
-  asio cereal xxhash cpp-expected spdlog gtest zlib)
 PROGRAMS=(dynakv_adapters_tests dynakv_node_tests)
 JOBS=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 
@@ -37,13 +33,12 @@ copy_sources() {
   cp -a tests/platforms.sh "$1/tests"
 }
 
-# build_and_test <build folder> <build|test> [CMake option]...: runs on the platform, in its copy of
-# the sources.
+# build_and_test <build folder> <build|test>: runs in the root, in its copy of the sources.
 # Warnings are shown but are not errors, as in a user's build. It is unoptimised to save time.
 build_and_test() {
   local program status=0
   cmake -S . -B "$1" -G Ninja -DCMAKE_BUILD_TYPE=None -DDYNAKV_TEST_FLAGS=-O0 \
-    -DDYNAKV_ASSERTIONS=ON "${@:3}" | sed -n 's/^-- \(Building with\)/\1/p'
+    -DDYNAKV_ASSERTIONS=ON | sed -n 's/^-- \(Building with\)/\1/p'
   cmake --build "$1" -j "$JOBS" --target "${PROGRAMS[@]}" -- --quiet -k 0
   [[ $2 == test ]] || return 0
   for program in "${PROGRAMS[@]}"; do
@@ -86,38 +81,7 @@ in_root() {
     </dev/null
 }
 
-on_conda_forge() {
-  local folder=$PWD/build/platforms/conda-forge
-  command -v micromamba >/dev/null || cannot_run "conda-forge needs micromamba on the PATH"
-  if [[ $(cat "$folder/env.packages" 2>/dev/null) != "${CONDA_PACKAGES[*]}" ]]; then
-    rm -rf "$folder"
-    micromamba create -y -q -p "$folder/env" --override-channels -c conda-forge \
-      "${CONDA_PACKAGES[@]}" </dev/null
-    echo "${CONDA_PACKAGES[*]}" >"$folder/env.packages"
-  fi
-  copy_sources "$folder/src"
-  # The environment's activation sets CXXFLAGS with -O2; only its search paths are wanted.
-  # conda-forge has Lua 5.1 only as a C library, whose errors would skip destructors.
-  micromamba run -p "$folder/env" env -u CXXFLAGS -u CPPFLAGS CMAKE_PREFIX_PATH="$folder/env" \
-    "$folder/src/tests/platforms.sh" --inside "$folder/build" "$1" -DDYNAKV_LUA=OFF </dev/null
-}
-
-case ${1-} in
+case ${1:?build or test?} in
   --inside) build_and_test "${@:2}" ;;
-  --on) "on_${2//-/_}" "$3" ;;
-  *)
-    (($#)) || set -- "${PLATFORMS[@]}"
-    for platform in "$@"; do
-      [[ " ${PLATFORMS[*]} " == *" $platform "* ]] ||
-        die "no platform '$platform'; there are: ${PLATFORMS[*]}"
-    done
-    failed=()
-    for platform in "$@"; do
-      printf '== %s\n' "$platform"
-      # A process of its own: "set -e" has no effect on the left of "||".
-      tests/platforms.sh --on "$platform" test || failed+=("$platform")
-    done
-    ((${#failed[@]} == 0)) || die "failed on ${failed[*]}"
-    printf '== passed on %s\n' "$*"
-    ;;
+  *) on_debian_13 "$1" ;;
 esac

@@ -20,7 +20,7 @@ STRONG_SEEDS_SHORT=200
 ASAN_SEEDS_SHORT=8
 FUZZ_SECONDS_SHORT=15
 
-# What the results depend on. The Python tests read most of the tree, the manual included.
+# What the results depend on. A stage has a page among its inputs only if its tests read that page.
 SCRIPTS="dev tools/dev tests/stages.sh tests/totals.py pyproject.toml"
 CORE="CMakeLists.txt cmake cpp/dynakv"
 CPP="$CORE CMakePresets.json cpp tests/cpp"
@@ -29,6 +29,18 @@ SHIPPED="packaging deploy LICENSE README.md CHANGELOG.md"
 ROOTS="tests/packages tests/resp_client.py"
 FOREIGN="$PACKAGE packaging/cross.sh"
 LOADS="tests/chaos tests/releases :(glob)tests/*.py"
+PYTESTS="$LOADS tests/py/conftest.py"
+SERVERS="$PYTESTS tests/py/server deploy"
+PROTOCOLS="$SERVERS tests/py/protocols tests/redis_apps examples"
+CLIENT_PAGES="docs/guides/http-api.md docs/guides/redis.md docs/other-clients.md"
+KUBE="$SERVERS tests/kube CHANGELOG.md docs/operations/scaling.md"
+RUNBOOK="$SERVERS docs/operations/runbook.md"
+INSTALL="$PYTESTS tests/py/project $SHIPPED"
+LAB="$PYTESTS tests/py/viz notebooks"
+SOAK="$SERVERS tests/soak tests/redis_apps"
+WAN="$SERVERS tests/datacenters"
+PORTS="$PROTOCOLS $CLIENT_PAGES"
+PORTABLE="$PYTESTS tests/py tests/packages tests/foreign.sh"
 
 # Name | suite and lane | the stages that it needs | description | its inputs, beyond theirs
 #
@@ -56,14 +68,14 @@ strong-seeds-short | all batch | build | $STRONG_SEEDS_SHORT clusters that use s
 seeds | all batch | build | $SEEDS simulated clusters |
 
 python-extended | nightly timed | package | Python tests marked extended, except the next eight | .
-install | nightly timed | package | pip install of the wheel, the sdist and a git URL | .
-full-disks | nightly timed | package | servers on disks that fill up, and the runbook for it | .
-power-loss | nightly timed | package | servers on ext4 images that lose power | .
-file-systems | nightly timed | package | servers on full and corrupt ext4, XFS and btrfs images | .
-lab | nightly timed | package | the playground in JupyterLab, in a browser | .
-soak | nightly timed | package | a gigabyte under load, through restarts, moves and a restore | .
-kubernetes | nightly timed | package | the scaling controller on a Kubernetes control plane | .
-datacenters | nightly timed | package | two datacenters on a faulty link, slow DNS, and 50 nodes | .
+install | nightly timed | package | pip install of wheel, sdist and git URL | $INSTALL
+full-disks | nightly timed | package | servers and the runbook on disks that fill up | $RUNBOOK
+power-loss | nightly timed | package | servers on ext4 images that lose power | $SERVERS
+file-systems | nightly timed | package | full and corrupt ext4, XFS and btrfs images | $SERVERS
+lab | nightly timed | package | the playground in JupyterLab, in a browser | $LAB
+soak | nightly timed | package | a gigabyte under load: restarts, moves and a restore | $SOAK
+kubernetes | nightly timed | package | the scaling controller on a real control plane | $KUBE
+datacenters | nightly timed | package | a faulty link between two, slow DNS, and 50 nodes | $WAN
 cpp-extended | nightly batch | build | C++ suites named *Extended |
 clang | nightly batch | build | Clang with libc++ compiles each file alone, and simulates alike |
 small-ring-build | nightly batch | setup | build the simulator with 256 slots | $CPP
@@ -78,8 +90,7 @@ containers | nightly timed | containers-build deb-build | Compose, and the syste
 first-commands | nightly timed | setup | ./dev demo and ./dev test in clean Debian roots | .
 asan-seeds | nightly batch | asan-build | more simulated clusters under ASan and UBSan |
 asan-build-module | nightly batch | asan-build | build the extension with them | $PACKAGE
-asan-protocols | nightly timed | asan-build-module | Redis and HTTP tests on sanitized nodes | .
-asan-protocols-extended | nightly timed | asan-build-module | those marked extended | .
+asan-protocols | nightly timed | asan-build-module | Redis and HTTP on sanitized nodes | $PORTS
 asan-build-core | nightly batch | asan-build | build the domain and protocol tests with them |
 asan-build-tests | nightly batch | asan-build-core | build the other C++ tests with them |
 asan | nightly batch | asan-build-tests | the C++ tests that asan-nodes and asan-sim leave |
@@ -90,14 +101,10 @@ tsan-build | nightly batch | setup | build the tests that use threads with TSan 
 tsan | nightly timed | tsan-build | C++ tests that use threads, under TSan |
 debian-13-build | nightly batch | setup | build the tests on Debian 13 | $CPP tests/platforms.sh
 debian-13 | nightly timed | debian-13-build | storage and node tests on Debian 13 |
-conda-forge-build | nightly batch | setup | build them with conda-forge | $CPP tests/platforms.sh
-conda-forge | nightly timed | conda-forge-build | storage and node tests with its packages |
-without-rocksdb-build | nightly batch | setup | build the extension without RocksDB | $PACKAGE
-without-rocksdb | nightly timed | package without-rocksdb-build | the portable tests on it | .
 windows-build | nightly batch | setup | build the wheel for Windows | $FOREIGN
 windows | nightly timed | package windows-build | the portable tests under Wine | .
 arm64-build | nightly batch | setup | build the wheel for ARM | $FOREIGN
-arm64 | nightly timed | package arm64-build | storage and mixed clusters under qemu | .
+arm64 | nightly timed | package arm64-build | storage and mixed clusters under qemu | $PORTABLE
 macos | nightly batch | setup | compile and link the wheel for macOS | $FOREIGN $ROOTS
 TABLE
 }
@@ -330,14 +337,14 @@ stage_asan_build_module() {
   done
 }
 
-# sanitized_protocol_tests <marker expression>: a report of any process fails the stage.
-sanitized_protocol_tests() {
+# A report of any process fails the stage.
+stage_asan_protocols() {
   install_all_tools
   stage_asan_build_module
   # Python never frees all its memory.
   export ASAN_OPTIONS="detect_leaks=0:handle_abort=1:log_path='$RESULTS/sanitizer'"
   export UBSAN_OPTIONS="print_stacktrace=1:abort_on_error=1:log_path='$RESULTS/sanitizer'"
-  PATH=$PATH:$PWD/$VENV/bin pytest_step "$SANITIZED/bin/python" --capture=sys -m "$1" \
+  PATH=$PATH:$PWD/$VENV/bin pytest_step "$SANITIZED/bin/python" --capture=sys -m "not extended" \
     tests/py/protocols tests/py/server/test_http*.py
   local report
   for report in "$RESULTS"/sanitizer.*; do
@@ -349,8 +356,6 @@ sanitized_protocol_tests() {
   done
   finish "${FAILED[@]}"
 }
-stage_asan_protocols() { sanitized_protocol_tests "not extended"; }
-stage_asan_protocols_extended() { sanitized_protocol_tests "extended and not at_limits"; }
 
 stage_tsan_build() { configure_and_build tsan "${THREADED_TESTS[@]}"; }
 stage_tsan() { ./dev sanitize tsan; }
@@ -361,11 +366,9 @@ stage_fuzz() { ./dev fuzz; }
 
 stage_debian_13_build() {
   ((EUID != 0)) || { PACKAGES+=(debootstrap) && cmd_setup; }
-  tests/platforms.sh --on debian-13 build
+  tests/platforms.sh build
 }
-stage_debian_13() { tests/platforms.sh --on debian-13 test; }
-stage_conda_forge_build() { tests/platforms.sh --on conda-forge build; }
-stage_conda_forge() { tests/platforms.sh --on conda-forge test; }
+stage_debian_13() { tests/platforms.sh test; }
 
 if [[ ${1:?which stage?} == --list ]]; then
   list_stages

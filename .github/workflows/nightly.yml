@@ -40,11 +40,9 @@ jobs:
           - {build: gcc-and-clang, stages: cpp-extended clang}
           - {build: small-ring, stages: strong-seeds strong-injected-bugs}
           - {build: asan, stages: asan asan-sim asan-seeds fuzz}
-          - {build: asan-python, stages: asan-protocols asan-protocols-extended}
+          - {build: asan-python, stages: asan-protocols}
           - {build: tsan, stages: tsan}
           - {build: debian-13, stages: debian-13}
-          - {build: conda-forge, stages: conda-forge}
-          - {build: without-rocksdb, stages: without-rocksdb}
           - {build: windows, stages: windows}
           - {build: arm64, stages: arm64}
           - {build: macos, stages: macos}

@@ -1,6 +1,6 @@
 // dynakv_bench: the benchmarks and load generators in C++.
 //
-// Usage: dynakv_bench load|large|wide [--quick] [--rounds N]
+// Usage: dynakv_bench load|large [--quick] [--rounds N]
 //        dynakv_bench --work NAME COUNT        measures nothing (bench/workloads.h)
 //        dynakv_bench --drive ...              loads a running cluster (bench/client_load.h)
 //        dynakv_bench --drive-strong ...       the same for a strong bucket (bench/strong_load.h)
@@ -22,7 +22,7 @@ using dynakv::bench::BenchOptions;
 [[noreturn]] void fail_with_usage(const std::string& why) {
   std::fprintf(stderr,
                "dynakv_bench: %s\n"
-               "usage: dynakv_bench load|large|wide [--quick] [--rounds N]\n"
+               "usage: dynakv_bench load|large [--quick] [--rounds N]\n"
                "  --quick        a tenth of the operations\n"
                "  --rounds N     rounds of each size of large, at least 1 (5)\n",
                why.c_str());
@@ -67,7 +67,6 @@ int main(int argc, char** argv) {
   const std::string name = argc > 1 ? argv[1] : "";
   const auto run = name == "load"    ? dynakv::bench::run_load_rows
                    : name == "large" ? dynakv::bench::run_large_rows
-                   : name == "wide"  ? dynakv::bench::run_wide_rows
                                      : nullptr;
   if (run == nullptr) fail_with_usage("no benchmark '" + name + "'");
   dynakv::bench::leave_nothing_when_interrupted();

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -26,19 +26,17 @@ OPENED = {
 NO_LOG = '<configuration><root level="OFF"/></configuration>'
 
 
-def _settings(
-    hosts: list[str], number: int, storage_port: int, client_port: int
-) -> dict[str, object]:
+def _settings(number: int, storage_port: int, client_port: int) -> dict[str, object]:
     return {
         "commitlog_sync": "batch",
-        "listen_address": hosts[number],
-        "rpc_address": hosts[number],
+        "listen_address": HOSTS[number],
+        "rpc_address": HOSTS[number],
         "storage_port": storage_port,
         "native_transport_port": client_port,
         "seed_provider": [
             {
                 "class_name": "org.apache.cassandra.locator.SimpleSeedProvider",
-                "parameters": [{"seeds": f"{hosts[0]}:{storage_port}"}],
+                "parameters": [{"seeds": f"{HOSTS[0]}:{storage_port}"}],
             }
         ],
         "auto_bootstrap": False,
@@ -77,22 +75,18 @@ def _command(home: Path) -> list[str]:
 
 
 @contextmanager
-def cassandra(
-    directory: Path, hosts: list[str] = HOSTS, prefix: Callable[[int], list[str]] = lambda _: []
-) -> Iterator[Servers]:
-    """Run nodes that sync every write before they acknowledge it, each behind its `prefix`."""
+def cassandra(directory: Path) -> Iterator[Servers]:
+    """Run nodes that sync every write before they acknowledge it."""
     storage_port, port = free_ports(2)
     pids = []
     with ExitStack() as stack:
-        for number, host in enumerate(hosts):
+        for number, host in enumerate(HOSTS):
             home = directory / f"c{number}"
             home.mkdir()
-            (home / "cassandra.yaml").write_text(
-                json.dumps(_settings(hosts, number, storage_port, port))
-            )
+            (home / "cassandra.yaml").write_text(json.dumps(_settings(number, storage_port, port)))
             (home / "logback.xml").write_text(NO_LOG)
-            pids += stack.enter_context(processes([prefix(number) + _command(home)]))
+            pids += stack.enter_context(processes([_command(home)]))
             wait_for(
                 "Cassandra", lambda at=(host, port): socket.create_connection(at).close() is None
             )
-        yield Servers(pids, [f"{host}:{port}" for host in hosts])
+        yield Servers(pids, [f"{host}:{port}" for host in HOSTS])

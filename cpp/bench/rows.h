@@ -19,7 +19,4 @@ void run_load_rows(const BenchOptions& options);
 /// Values of 10 KB to 1 MiB.
 void run_large_rows(const BenchOptions& options);
 
-/// Simulated clusters of 100 and 1,000 nodes at rest.
-void run_wide_rows(const BenchOptions& options);
-
 }  // namespace dynakv::bench

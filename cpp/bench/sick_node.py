@@ -10,24 +10,17 @@ import asyncio
 import gc
 import itertools
 import signal
-import socket
 import tempfile
 import time
 from collections.abc import Callable
-from concurrent.futures import Future, InvalidStateError
 from contextlib import AbstractContextManager, AsyncExitStack, nullcontext, suppress
 from pathlib import Path
 from typing import NamedTuple
 
 import dynakv
-from cassandra import ConsistencyLevel
-from cassandra.cluster import EXEC_PROFILE_DEFAULT, Cluster, ExecutionProfile
-from cassandra.io.libevreactor import LibevConnection
-from cassandra.policies import ConstantSpeculativeExecutionPolicy
-from cassandra_servers import cassandra
 from peer_servers import NODES, processes, wait_for
 
-from tests.sick_hosts import ADDRESSES, HOSTS, SickHosts, signalled
+from tests.sick_hosts import ADDRESSES, SickHosts, signalled
 
 VERBS = ("put", "get", "overwrite", "update", "delete")
 #: Each key passes through the verbs in their order, this many keys apart.
@@ -37,8 +30,7 @@ CLIENTS = 4
 VALUE = "v" * 100
 LEAD_S = 2
 SETTLED_S = 5
-#: Cassandra's driver sends a request to another node after this time.
-SPECULATE_AFTER_S = 0.05
+WARM_UP_S = 20
 
 _numbers = itertools.count()
 Fault = Callable[[], AbstractContextManager[object]]
@@ -77,66 +69,14 @@ class DynaKV:
             await getattr(carts, verb)(key)
 
 
-class Cassandra:
-    """An overwrite is an insert, and an update a read and an insert. All are idempotent."""
-
-    async def start(self, stack: AsyncExitStack, hosts: SickHosts) -> list[int]:
-        servers = stack.enter_context(cassandra(hosts.home, HOSTS, hosts.prefix))
-        profile = ExecutionProfile(
-            consistency_level=ConsistencyLevel.QUORUM,
-            request_timeout=5,
-            speculative_execution_policy=ConstantSpeculativeExecutionPolicy(SPECULATE_AFTER_S, 2),
-        )
-        cluster = Cluster(
-            HOSTS,
-            port=int(servers.addresses[0].rpartition(":")[2]),
-            execution_profiles={EXEC_PROFILE_DEFAULT: profile},
-            connection_class=LibevConnection,
-            sockopts=[(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)],
-            protocol_version=4,
-            compression=False,
-        )
-        self._session = session = stack.enter_context(cluster).connect(wait_for_all_pools=True)
-        wait_for("Cassandra's ring", lambda: len(session.get_pool_state()) == NODES)
-        replication = {"class": "SimpleStrategy", "replication_factor": NODES}
-        session.execute(f"CREATE KEYSPACE bench WITH replication = {replication}", timeout=60)
-        session.execute("CREATE TABLE bench.kv (k text PRIMARY KEY, v text)", timeout=60)
-        put = session.prepare(f"INSERT INTO bench.kv (k, v) VALUES (?, '{VALUE}')")
-        get = session.prepare("SELECT v FROM bench.kv WHERE k = ?")
-        delete = session.prepare("DELETE FROM bench.kv WHERE k = ?")
-        put.is_idempotent = get.is_idempotent = delete.is_idempotent = True
-        self._steps = dict(zip(VERBS, ([put], [get], [put], [get, put], [delete]), strict=True))
-        return list(servers.pids)
-
-    async def run(self, verb: str, key: str) -> None:
-        for statement in self._steps[verb]:
-            done: Future[object] = Future()
-            self._session.execute_async(statement, (key,)).add_callbacks(
-                _first(done.set_result), _first(done.set_exception)
-            )
-            await asyncio.wrap_future(done)
-
-
-def _first(finish: Callable[..., None]) -> Callable[[object], None]:
-    """Ignore the outcomes of a request's later executions."""
-
-    def call(outcome: object) -> None:
-        with suppress(InvalidStateError):
-            finish(outcome)
-
-    return call
-
-
-async def measure(
-    store: DynaKV | Cassandra, fault: Fault, rate: int, seconds: float
-) -> list[Outcome]:
+async def measure(store: DynaKV, fault: Fault, rate: int, seconds: float) -> list[Outcome]:
     """Return the outcomes of the requests that ended after the fault had begun."""
     outcomes, fault_at = [], time.perf_counter() + LEAD_S
 
     async def request(due: float) -> None:
         turn, place = divmod(next(_numbers), len(VERBS))
         has_failed = True
-        with suppress(Exception):  # each client has errors of its own
+        with suppress(dynakv.DynakvError):
             await store.run(VERBS[place], f"k{turn - place * KEY_SPACING}")
             has_failed = False
         if (ended := time.perf_counter() - fault_at) >= 0:
@@ -152,9 +92,8 @@ async def measure(
     return outcomes
 
 
-async def print_rows(
-    store: DynaKV | Cassandra, hosts: SickHosts, rate: int, seconds: float, warm_up: float
-) -> None:
+async def print_rows(hosts: SickHosts, rate: int, seconds: float) -> None:
+    store = DynaKV()
     async with AsyncExitStack() as stack:
         victim = (await store.start(stack, hosts))[-1]
         faults: dict[str, Fault] = {
@@ -164,7 +103,7 @@ async def print_rows(
             "Cut off": hosts.cut_off,
             "Killed": lambda: signalled(victim, signal.SIGKILL),
         }
-        await measure(store, nullcontext, 2 * rate, warm_up)
+        await measure(store, nullcontext, 2 * rate, WARM_UP_S)
         healthy = 0.0
         for name, fault in faults.items():
             await measure(store, nullcontext, rate, 12)  # the node recovers and gets its hints
@@ -174,7 +113,7 @@ async def print_rows(
             tail = late[int(len(late) * 0.999)]
             healthy = healthy or tail
             print(
-                f"| {type(store).__name__}, {rate:,}/s | {name} "
+                f"| {name} "
                 f"| {sum(each.has_failed for each in outcomes):,} of {len(outcomes):,} "
                 f"| {1e3 * max(each.latency for each in outcomes):,.0f} "
                 f"| {1e3 * late[len(late) // 2]:.1f} | {1e3 * tail:,.1f} | {tail / healthy:.1f} |",
@@ -185,21 +124,13 @@ async def print_rows(
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=float, default=25, help="of each fault")
-    parser.add_argument("--rate", type=int, default=1000, help="DynaKV's requests per second")
-    parser.add_argument("--cassandra-rate", type=int, default=200, help="0 leaves it out")
-    parser.add_argument("--warm-up", type=float, default=120, help="seconds of load on Cassandra")
+    parser.add_argument("--rate", type=int, default=1000, help="requests per second")
     given = parser.parse_args()
     gc.disable()  # its pauses would be the tail
-    print("| Store | Fault | Failed | Longest, ms | Median, ms | p99.9, ms | Against no fault |")
-    print("|---" * 7 + "|")
+    print("| Fault | Failed | Longest, ms | Median, ms | p99.9, ms | Against no fault |")
+    print("|---" * 6 + "|")
     with tempfile.TemporaryDirectory() as home:
-        hosts = SickHosts(Path(home))
-        for store, rate, warm_up in (
-            (DynaKV(), given.rate, 20),
-            (Cassandra(), given.cassandra_rate, given.warm_up),
-        ):
-            if rate:
-                asyncio.run(print_rows(store, hosts, rate, given.seconds, warm_up))
+        asyncio.run(print_rows(SickHosts(Path(home)), given.rate, given.seconds))
 
 
 if __name__ == "__main__":

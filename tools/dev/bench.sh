@@ -60,15 +60,20 @@ cmd_bench() {
       PATH=$PWD/build/bench/servers/bin:$PATH PYTHONPATH=$PWD/build/bench/site \
         "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
-    leaderless | sick_node)
-      local isolated=()
-      [[ $1 == leaderless ]] || isolated=(unshare --net --mount --map-root-user)
+    leaderless)
       PACKAGES+=(iproute2 maven openjdk-17-jre-headless)
       cmd_setup
       install_release_package >&2
       install_cassandra >&2
       PYTHONPATH=$PWD/build/bench/site:$PWD/build/bench/cassandra/driver \
-        "${isolated[@]}" "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
+        "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
+      ;;
+    sick_node)
+      PACKAGES+=(iproute2)
+      cmd_setup
+      install_release_package >&2
+      PYTHONPATH=$PWD/build/bench/site:$PWD unshare --net --mount --map-root-user \
+        "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
     datacenters)
       PACKAGES+=(iproute2)
@@ -90,13 +95,7 @@ cmd_bench() {
       install_python_package >&2
       "$PYTHON" -m tests.backup_bench "${@:2}" | tee "$kept.$1.txt"
       ;;
-    disk_space)
-      cmd_setup
-      install_release_package >&2
-      PYTHONPATH=$PWD/build/bench/site unshare --mount --map-root-user \
-        "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
-      ;;
-    large | load | wide)
+    large | load)
       run_program dynakv_bench "$@" | tee "$kept.$1.txt"
       ;;
     instructions | --instructions) # of the daily build, beside the figures in the tree

@@ -14,7 +14,7 @@ build_preset() {
   grep -q "\"name\": \"$preset\", \"configurePreset\"" CMakePresets.json ||
     die "no preset '$preset'; there are: quick dev release asan tsan small-ring"
   if [[ $preset == asan* ]]; then add_clang_packages && cmd_setup; fi
-  if [[ $preset == @(quick|without-rocksdb|asan-python) ]]; then
+  if [[ $preset == @(quick|asan-python) ]]; then
     local -x pybind11_DIR
     pybind11_DIR=$("$PYTHON" -m pybind11 --cmakedir)
   fi

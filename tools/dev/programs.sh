@@ -28,11 +28,6 @@ cmd_sim() {
   exec "build/$preset/bin/dynakv_sim_run" "$@"
 }
 
-cmd_layouts() {
-  ## [argument...]  a model of layouts that change, e.g. --without each
-  run_program dynakv_layout_model "$@"
-}
-
 cmd_chaos() {
   ## [--seed N] [--seconds S] [--calm]  five processes under load, killed, stopped and cut off
   cmd_setup
@@ -46,8 +41,8 @@ cmd_soak() {
 }
 
 cmd_platforms() {
-  ## [debian-13] [conda-forge]  build and run the storage and node tests on other platforms
-  exec tests/platforms.sh "$@"
+  ## build and run the storage and node tests on Debian 13
+  exec tests/platforms.sh test
 }
 
 cmd_notebooks() {

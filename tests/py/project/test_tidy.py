@@ -106,7 +106,6 @@ LAYERS = {
         ),
         third_party=("nlohmann/",),
     ),
-    "tools": Layer(uses("base", "domain")),
     # libFuzzer's entry into targets that are tests.
     "fuzz": Layer(uses("base"), headers=uses("tests/cpp/fuzz/fuzz_targets.h")),
     "socket_load": Layer(system=True),
@@ -556,7 +555,7 @@ PLANTED = [
     ),
     ("cpp/sim_run/a.cc", "std::jthread t;\n", check_determinism, "thread"),
     (
-        "cpp/tools/a.cc",
+        "cpp/dynakv/domain/a.cc",
         '#include "dynakv/node/server/node.h"\n',
         check_layers,
         "node/server/node.h",

@@ -38,7 +38,6 @@ def test_a_trim_that_copies_keeps_the_expiry(strong):
 
 
 @pytest.mark.extended
-@pytest.mark.at_limits
 def test_a_trim_is_refused_only_if_both_parts_exceed_the_limit(strong):
     fill_sorted_set(strong, 140_000)
     assert b"use smaller ranges" in strong("ZREMRANGEBYSCORE", "z", 0, 70_000)[1]

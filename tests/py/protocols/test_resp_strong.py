@@ -231,7 +231,6 @@ def test_an_operation_beyond_the_limits_fails_whole(strong):
 
 
 @pytest.mark.extended
-@pytest.mark.at_limits
 def test_an_operation_stays_beyond_the_limits_when_its_last_write_shrinks(strong):
     # 60,002 tombstones of about 640 bytes pass the limit of bytes, but not that of records.
     for start in range(0, 70_000, 5000):
@@ -263,7 +262,6 @@ def test_a_large_receipt_does_not_stay_in_the_head(served_strong, strong, wait_u
 
 
 @pytest.mark.extended
-@pytest.mark.at_limits
 def test_work_that_grows_with_the_arguments_is_bounded(strong):
     strong.value("SADD", "a", *range(30))
     strong.value("SADD", "b", *range(30, 60))
