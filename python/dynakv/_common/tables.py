@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from html import escape
+from itertools import zip_longest
 from typing import Any
 
 from dynakv._common.escapes import printable
@@ -46,15 +47,27 @@ def table(
     n10   5462
     """
     shown = [[_cell(cell) for cell in row] for row in rows[:limit]]
-    lines = [list(heading), *shown]
-    widths = [max(len(line[i]) for line in lines) for i in range(len(heading))]
-    text = "\n".join(
-        "  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip()
-        for line in lines
-    )
+    text = "\n".join(aligned(heading, shown))
     if len(rows) > limit:
         text += f"\n… and {len(rows) - limit:,} more"
     return text
+
+
+def aligned(
+    columns: Sequence[str], rows: Sequence[Sequence[str]], measure: Callable[[str], int] = len
+) -> list[str]:
+    """Return the lines of a table. A column whose name begins with ``>`` is aligned to the right.
+
+    `measure` returns the width of a cell. A row may lack its last cells.
+    """
+    lines = [[name.removeprefix(">") for name in columns], *rows]
+    widths = [max(map(measure, column)) for column in zip_longest(*lines, fillvalue="")]
+
+    def padded(name: str, width: int, cell: str) -> str:
+        padding = " " * (width - measure(cell))
+        return padding + cell if name.startswith(">") else cell + padding
+
+    return ["  ".join(map(padded, columns, widths, line)).rstrip(" ") for line in lines]
 
 
 def _cell(value: object) -> str:

@@ -13,7 +13,6 @@ import os
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from itertools import zip_longest
 from typing import Any
 
 from rich.cells import cell_len
@@ -24,6 +23,7 @@ from dynakv import (
     ConfigError,
 )
 from dynakv._common.escapes import json_text, printable, quoted
+from dynakv._common.tables import aligned
 
 __all__ = [
     "console",
@@ -131,18 +131,9 @@ def make_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> Text:
 
     No cell is cut or folded to fit a terminal, so that keys and values can be copied.
     """
-    header = [name.removeprefix(">") for name in columns]
-    cells = [[printable(cell) for cell in row] for row in (header, *rows)]
-    widths = [max(map(cell_len, column)) for column in zip_longest(*cells, fillvalue="")]
-
-    def line(row: Sequence[str]) -> str:
-        padded = []
-        for name, width, cell in zip(columns, widths, row, strict=False):
-            padding = " " * (width - cell_len(cell))
-            padded.append(padding + cell if name.startswith(">") else cell + padding)
-        return "  ".join(padded).rstrip(" ")
-
-    return Text.assemble((line(cells[0]), "bold"), *(f"\n{line(row)}" for row in cells[1:]))
+    cells = [[printable(cell) for cell in row] for row in rows]
+    header, *lines = aligned([printable(name) for name in columns], cells, cell_len)
+    return Text.assemble((header, "bold"), *(f"\n{line}" for line in lines))
 
 
 def print_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> None:

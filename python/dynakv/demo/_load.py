@@ -9,7 +9,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import asdict
 
 from dynakv.demo._run import R, Run, W
-from dynakv.demo._screen import Progress
 from dynakv.demo._traffic import Item, Phase, Writing, read_all, write_all
 
 __all__ = ["load_and_kill"]
@@ -49,9 +48,8 @@ class _Background:
 class _Weather:
     """What happens to the victim during the load, and the reads that go on meanwhile."""
 
-    def __init__(self, run: Run, bar: Progress) -> None:
+    def __init__(self, run: Run) -> None:
         self.run = run
-        self.bar = bar
         self.writing = Writing(phases=[Phase("all nodes up")])
         self.victim = run.name(run.victim)
         self.dead = Phase(f"{self.victim} down")
@@ -75,20 +73,16 @@ class _Weather:
             phase = self.writing.phases[-1]
             delay_s = phase.seconds * self.run.batch_size / max(phase.operations, 1) / 2
             self.killing = _Background(lambda: cluster.kill(victim), delay_s)
-            self._begin(self.dead)
+            self.writing.phases.append(self.dead)
         elif self.killing and not self.restarting and done >= RESTART_AT * total:
             self.killing.finish()
             self.run.screen.event(f"restarting {self.victim}, {done:,} written")
             self.restarting = _Background(lambda: cluster.restart(victim))
             self.away.append(Phase(f"{self.victim} starting"))
-            self._begin(self.away[-1])
+            self.writing.phases.append(self.away[-1])
         elif self.restarting and not self.back and not self.restarting.running:
             self._is_back(f"{done:,} written")
-            self._begin(Phase("all nodes up again"))
-
-    def _begin(self, phase: Phase) -> None:
-        self.writing.phases.append(phase)
-        self.bar.note(phase.name)
+            self.writing.phases.append(Phase("all nodes up again"))
 
     def _is_back(self, when: str) -> None:
         assert self.restarting is not None
@@ -99,7 +93,6 @@ class _Weather:
         )
 
     def after_batch(self, batch: Sequence[Item]) -> None:
-        self.bar.advance(len(batch))
         self._written.append(batch)
         if self.writing.phases[-1] is not self.dead:
             return
@@ -124,18 +117,17 @@ def load_and_kill(run: Run) -> None:
     """Write all records with W=2; one node dies on the way and comes back."""
     screen = run.screen
     screen.stage(f"Loading with W={W} while {run.name(run.victim)} is killed with kill -9")
-    with screen.progress("writing", len(run.expected)) as bar:
-        weather = _Weather(run, bar)
-        write_all(
-            run.bucket(via=run.survivor, retries=False),  # so that every failure is seen here
-            run.expected.items(),
-            weather.writing,
-            w=W,
-            batch_size=run.batch_size,
-            before_batch=weather.before_batch,
-            after_batch=weather.after_batch,
-        )
-        weather.finish()
+    weather = _Weather(run)
+    write_all(
+        run.bucket(via=run.survivor, retries=False),  # so that every failure is seen here
+        run.expected.items(),
+        weather.writing,
+        w=W,
+        batch_size=run.batch_size,
+        before_batch=weather.before_batch,
+        after_batch=weather.after_batch,
+    )
+    weather.finish()
     _show(run, weather)
     _claim(run, weather)
     writing = weather.writing

@@ -63,10 +63,7 @@ class Run:
     def read_everything(self, via: int) -> Reading:
         """Read all that is expected, at R nodes, and compare."""
         items: Sequence[Item] = list(self.expected.items())
-        with self.screen.progress("reading", len(items)) as bar:
-            return read_all(
-                self.bucket(via), items, r=R, batch_size=self.batch_size, after_batch=bar.advance
-            )
+        return read_all(self.bucket(via), items, r=R, batch_size=self.batch_size)
 
     def claim_complete(self, text: str, reading: Reading) -> None:
         """Claim that a reading of everything brought everything."""

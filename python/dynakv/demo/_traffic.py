@@ -163,7 +163,6 @@ def read_all(
     *,
     r: int,
     batch_size: int,
-    after_batch: Callable[[int], None] = lambda count: None,
     timeout_s: float = 5.0,
 ) -> Reading:
     """Read every key at `r` nodes and compare; failed reads are repeated.
@@ -206,7 +205,6 @@ def read_all(
             else:
                 reading.found += 1
         reading.phase.add(done, elapsed)
-        after_batch(done)
         if not done:
             threading.Event().wait(PAUSE)
     return reading

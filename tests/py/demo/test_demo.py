@@ -167,16 +167,11 @@ def test_documentation_runs() -> None:
     assert doctest.testmod(_figures).failed == 0
 
 
-def test_plain_screen_draws_aligned_tables() -> None:
+def test_the_screen_draws_aligned_tables() -> None:
     lines: list[str] = []
-    screen = _screen.PlainScreen(lines.append)
+    screen = _screen.Screen(lines.append)
     screen.table(["node", ">slots"], [["n0", "1"], ["n1", "16,384"]])
     assert lines == ["   node   slots", "   n0         1", "   n1    16,384"]
-
-
-def test_without_rich_the_demo_is_plain(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(sys.modules, "rich.console", None)
-    assert type(_screen.make_screen()) is _screen.PlainScreen
 
 
 # ------------------------------------------------------------------ the whole
