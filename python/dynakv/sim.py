@@ -13,8 +13,7 @@ from dynakv._sim.event_loop import SimulationError
 from dynakv._sim.replicas import Hint, Replica
 from dynakv._sim.sim_client import AsyncSimClient, Pending, SimClient, SimEvent, SimNode
 from dynakv._sim.sim_history import History, Operation
-from dynakv._sim.simulation import Simulation
-from dynakv._sim.snapshot import Snapshot
+from dynakv._sim.simulation import Simulation, Snapshot
 
 __all__ = [
     "AsyncSimClient",

@@ -12,7 +12,7 @@ from dynakv._client.async_admin import AsyncAdmin
 from dynakv._client.client import Client, Conflict, set_up_bucket
 from dynakv._client.connecting import connecting
 from dynakv._client.opening import Terms, checked_terms, open_connection
-from dynakv._client.simulated import running_connector
+from dynakv._client.simulated import Connector, running_connector
 from dynakv._common.arguments import Seconds
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._common.lifecycle import close_at_exit
@@ -225,7 +225,8 @@ async def connect_async(
         wait=wait,
         defaults=defaults,
     )
-    if connector := running_connector():
+    connector: Connector[object, AsyncClient] | None = running_connector()
+    if connector:
         return await connector.connect_async(terms)
     client = AsyncClient()
     terms.set_up(client, await asyncio.to_thread(open_connection, terms))

@@ -11,7 +11,7 @@ from dynakv import _core
 from dynakv._admin.admin import Admin
 from dynakv._admin.bucket_changes import check_conflict, check_conflict_name
 from dynakv._client.opening import checked_terms, open_connection
-from dynakv._client.simulated import running_connector
+from dynakv._client.simulated import Connector, running_connector
 from dynakv._common.arguments import Seconds, bucket_name
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._common.item_keys import item_keyspace
@@ -332,7 +332,8 @@ def connect(
         wait=wait,
         defaults=defaults,
     )
-    if connector := running_connector():
+    connector: Connector[Client, object] | None = running_connector()
+    if connector:
         return connector.connect(terms)
     client = Client()
     terms.set_up(client, open_connection(terms))

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from dynakv import _core
 from dynakv._admin.bucket_changes import ask_any_node
@@ -13,25 +14,38 @@ from dynakv._client.opening import Terms
 from dynakv._client.simulated import running_connector
 from dynakv._common.exceptions import DynakvError, NoNodesAvailable
 from dynakv._common.options import native_attempts
+from dynakv._common.sources import Sources
 from dynakv._data.connection import Connection
 from dynakv._data.flows import Flow
 from dynakv._data.scopes import is_in_scope
 from dynakv._sim.event_loop import SimulationError, SimWakeup, running_sim_loop
+from dynakv._sim.face import Numbers, Setup
+from dynakv._sim.hosts import Hosts
 from dynakv._sim.sim_client import AsyncSimClient, SimClient
-
-if TYPE_CHECKING:
-    from dynakv._sim.simulation import Simulation
 
 _CONNECT_TIME = 0.02  # virtual seconds in which a new client has dialled
 # A client of `Simulation.client` is one session. Its number is beyond those of other flows.
 _FLOW_NUMBER = 1 << 62
 
 
+class _World(Protocol):
+    """What clients need of their simulation."""
+
+    _native: _core.Simulation
+    _hosts: Hosts
+    _setup: Setup
+    _sources: Sources
+    _numbers: Numbers
+
+    def _pause(self, seconds: float) -> None: ...
+    def run_until(self, condition: Callable[[], object], *, timeout: float) -> bool: ...
+
+
 @dataclass(frozen=True, kw_only=True)
 class _SimConnection(Connection):
     """A blocking call keeps the event loop from checking its limits, so this does it."""
 
-    sim: Simulation
+    sim: _World
 
     def time_left(self, default: float) -> float:
         _check_limits()
@@ -50,7 +64,7 @@ def _check_limits() -> None:
 class Connections:
     """The `Connector` of a simulation."""
 
-    def __init__(self, simulation: Simulation) -> None:
+    def __init__(self, simulation: _World) -> None:
         self._sim = simulation
         self.named: dict[str, SimClient] = {}
 
@@ -62,7 +76,7 @@ class Connections:
             scoped, own = client._flow, Flow(lambda _: None, _FLOW_NUMBER, is_implicit=True)
             client._flow = lambda: scoped() if is_in_scope() else own
             if is_new:
-                self._sim.run_for(_CONNECT_TIME)
+                self._sim._pause(_CONNECT_TIME)
         return self.named[name]
 
     async def client_async(self, name: str, terms: Terms) -> AsyncSimClient:
@@ -83,11 +97,11 @@ class Connections:
 
     def connect(self, terms: Terms) -> SimClient:
         """Do what `dynakv.connect` does, with a new client."""
-        terms.check_preference(self._sim.layout)
+        terms.check_preference(self._sim._native.layout)
         client = self._blocking(self._unused_name(), terms)
-        end = self._sim.now + terms.connect_timeout
+        end = self._sim._native.now + terms.connect_timeout
         while terms.waits:
-            self._sim.run_for(_CONNECT_TIME)
+            self._sim._pause(_CONNECT_TIME)
             batch = ask_any_node(client._connection.native, terms.connect_timeout, 0)
             batch.wait()
             if self._has_connected(batch, end):
@@ -96,8 +110,8 @@ class Connections:
 
     async def connect_async(self, terms: Terms) -> AsyncSimClient:
         """Do what `dynakv.connect_async` does, with a new client."""
-        terms.check_preference(self._sim.layout)
-        end = self._sim.now + terms.connect_timeout
+        terms.check_preference(self._sim._native.layout)
+        end = self._sim._native.now + terms.connect_timeout
         client = await self.client_async(self._unused_name(), terms)
         native, wakeup = client._connection.native, client._wakeup
         while terms.waits:
@@ -110,7 +124,7 @@ class Connections:
 
     def _has_connected(self, batch: _core.Batch, end: float) -> bool:
         (answer,) = batch.take_statuses()
-        if isinstance(answer, DynakvError) and self._sim.now >= end:
+        if isinstance(answer, DynakvError) and self._sim._native.now >= end:
             raise NoNodesAvailable(f"no simulated node responded in time: {answer.message}")
         return not isinstance(answer, DynakvError)
 

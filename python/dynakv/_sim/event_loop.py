@@ -62,7 +62,7 @@ class LoopOptions:
     """What a loop needs of its simulation and of the caller of `Simulation.run`."""
 
     native: _core.Simulation
-    connector: Connector
+    connector: Connector[object, object]
     has_actions: Callable[[], bool]
     """Whether a callback of `Simulation.at` is pending, which might wake a task."""
     timeout: float

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from random import Random
-from typing import TYPE_CHECKING, Literal, NamedTuple, get_args
+from typing import Literal, NamedTuple, get_args
 
 from dynakv import _core
 from dynakv._common.exceptions import ConfigError
-
-if TYPE_CHECKING:
-    from dynakv._sim.sim_faults import SimFaults
+from dynakv._sim.hosts import Hosts
 
 FaultKind = Literal["crash", "power loss", "pause", "slow", "partition", "hold"]
 KINDS: tuple[FaultKind, ...] = get_args(FaultKind)
@@ -66,12 +64,19 @@ class FaultLedger:
             native.partition([ways[0][0]], [ways[0][1]], True)  # noqa: FBT003
 
 
+class Victim(NamedTuple):
+    """The parts of a simulation that random faults use."""
+
+    native: _core.Simulation
+    hosts: Hosts
+    faults: FaultLedger
+    schedule_in: Callable[[float, Callable[[], object]], None]
+
+
 class RandomFaults:
     """Begins a fault, ends it, waits, and begins the next, until `is_stopped` is set."""
 
-    def __init__(
-        self, sim: SimFaults, kinds: list[FaultKind], longest: float, random: Random
-    ) -> None:
+    def __init__(self, sim: Victim, kinds: list[FaultKind], longest: float, random: Random) -> None:
         self._sim, self._kinds, self._longest, self._random = sim, kinds, longest, random
         self.is_stopped = False
         self._end()
@@ -83,17 +88,17 @@ class RandomFaults:
     def _begin(self) -> None:
         if not self.is_stopped:
             seconds = self._longest * self._span(_SHORTEST, 1)
-            self._sim._faults.random = self._inject(self._random.choice(self._kinds), seconds)
-            self._sim._schedule_in(seconds, self._end)
+            self._sim.faults.random = self._inject(self._random.choice(self._kinds), seconds)
+            self._sim.schedule_in(seconds, self._end)
 
     def _end(self) -> None:
         if not self.is_stopped:
-            self._sim._faults.end_random(self._sim._native)
-            self._sim._schedule_in(self._longest * self._span(_SHORTEST_GAP, 0.5), self._begin)
+            self._sim.faults.end_random(self._sim.native)
+            self._sim.schedule_in(self._longest * self._span(_SHORTEST_GAP, 0.5), self._begin)
 
     def _inject(self, kind: FaultKind, seconds: float) -> list[Fault]:
-        native, random, nodes = self._sim._native, self._random, self._sim._hosts.nodes
-        clients = list(self._sim._hosts.clients.values())
+        native, random, nodes = self._sim.native, self._random, self._sim.hosts.nodes
+        clients = list(self._sim.hosts.clients.values())
         if kind == "partition":
             minority = random.sample(nodes, random.randint(1, max(1, (len(nodes) - 1) // 2)))
             rest = [node for node in nodes if node not in minority]
@@ -108,7 +113,7 @@ class RandomFaults:
                 native.hold(*((one, node) if is_sender else (node, one)), seconds)
             return []
         node = random.choice(nodes)
-        if any(fault.host == node and fault.kind != "blocked" for fault in self._sim._faults.own):
+        if any(fault.host == node and fault.kind != "blocked" for fault in self._sim.faults.own):
             return []
         if kind == "pause":
             native.pause(node)

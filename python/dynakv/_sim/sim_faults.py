@@ -19,6 +19,7 @@ from dynakv._sim.random_faults import (
     FaultKind,
     FaultLedger,
     RandomFaults,
+    Victim,
     checked_kinds,
 )
 from dynakv._sim.sim_client import AsyncSimClient, SimClient, SimNode
@@ -68,7 +69,8 @@ class SimFaults(ABC):
             raise ConfigError(f"longest is {longest!r}; use {_LONGEST_FAULT_MIN_S} s or more")
         self.stop_faults()
         random = Random(self._sources.random.getrandbits(64))
-        self._random_faults = RandomFaults(self, chosen, seconds, random)
+        victim = Victim(self._native, self._hosts, self._faults, self._schedule_in)
+        self._random_faults = RandomFaults(victim, chosen, seconds, random)
 
     def stop_faults(self) -> None:
         """End the faults of `start_faults`. Messages that are held back still arrive late."""

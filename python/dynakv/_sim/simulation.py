@@ -40,13 +40,13 @@ from dynakv._server.config import BucketChanges, NodeConfig
 from dynakv._sim.application import run_application
 from dynakv._sim.connections import Connections
 from dynakv._sim.event_loop import LoopOptions
+from dynakv._sim.face import Face, Numbers, Setup
 from dynakv._sim.hosts import Hosts
 from dynakv._sim.random_faults import FaultLedger
 from dynakv._sim.replicas import Hint, Replica, hints_of, replicas_of
 from dynakv._sim.sim_client import AsyncSimClient, SimClient, SimEvent, check_choice, permille
 from dynakv._sim.sim_faults import SimFaults
 from dynakv._sim.sim_history import History, Operation, operation_from
-from dynakv._sim.snapshot import Face, Numbers, Setup, Snapshot
 
 R = TypeVar("R")
 
@@ -189,7 +189,7 @@ class Simulation(SimFaults):
         for _ in range(nodes):
             hosts.add_node()
         setup = Setup(arguments, timeout_s, hostile, tuple(zones))
-        self._become(native, Face(Simulation, setup, hosts, FaultLedger(), Random(seed)))
+        self._become(native, Face(setup, hosts, FaultLedger(), Random(seed)))
         if not self._native.run_until_ready(_START_LIMIT):
             raise InternalError(
                 f"the nodes did not connect to each other within {_START_LIMIT:g} s"
@@ -387,14 +387,7 @@ class Simulation(SimFaults):
     def snapshot(self) -> Snapshot:
         """Return a cheap snapshot from which the current state can be recreated."""
         hosts, random = copy.deepcopy(self._hosts), copy.copy(self._sources.random)
-        face = Face(
-            Simulation,
-            self._setup,
-            hosts,
-            copy.deepcopy(self._faults),
-            random,
-            self._numbers.upcoming,
-        )
+        face = Face(self._setup, hosts, copy.deepcopy(self._faults), random, self._numbers.upcoming)
         return Snapshot(self._native.snapshot(), face)
 
     @property
@@ -509,3 +502,53 @@ class Simulation(SimFaults):
 
     def __repr__(self) -> str:
         return f"<Simulation of {len(self._hosts.nodes)} nodes at {self.now:.3f} s>"
+
+
+class Snapshot:
+    """A simulation's state, recorded as the calls that led to it; see `Simulation.snapshot`.
+
+    Attributes
+    ----------
+    now : float
+        The virtual time.
+    trace_hash : int
+    calls : int
+        The number of calls that `fork` replays.
+    """
+
+    __slots__ = ("_face", "_native")
+
+    def __init__(self, native: _core.SimSnapshot, face: Face) -> None:
+        self._native = native
+        self._face = face
+
+    @property
+    def now(self) -> float:
+        return self._native.now
+
+    @property
+    def trace_hash(self) -> int:
+        return self._native.trace_hash
+
+    @property
+    def calls(self) -> int:
+        return self._native.calls
+
+    def fork(self) -> Simulation:
+        """Return a new, independent simulation in the recorded state.
+
+        It has the same clients and session state; get a client with ``fork.client(name)``. See
+        `Simulation.fork`.
+
+        Raises
+        ------
+        InternalError
+            If the replay diverged from the original run, which indicates a bug.
+        """
+        fork = object.__new__(Simulation)
+        fork._become(self._native.fork(), self._face)
+        return fork
+
+    def __repr__(self) -> str:
+        nodes = len(self._face.hosts.nodes)
+        return f"<Snapshot of {nodes} nodes at {self.now:.3f} s, {self.calls} calls>"
