@@ -9,42 +9,36 @@ from typing import Annotated
 import typer
 
 import dynakv
-from dynakv.cli import (
-    _backups,
-    _bench,
+from dynakv.cli._machine import _certs, _config, _serve, _sim, _up, _verify
+from dynakv.cli._operations import (
     _buckets,
-    _certs,
     _cluster,
-    _collections,
-    _config,
     _controller,
-    _data,
-    _explain,
-    _export,
-    _import,
-    _keep,
-    _lock,
     _merkle,
     _plan,
     _reclaim,
     _repair,
-    _resolve,
-    _scan,
-    _serve,
-    _shell,
-    _sim,
     _status,
-    _typed,
-    _up,
     _users,
-    _verify,
     _watch,
 )
-from dynakv.cli._connecting import use_certificate, use_user
-from dynakv.cli._errors import FAILED
-from dynakv.cli._help import RootGroup
-from dynakv.cli._options import Certificate, User
-from dynakv.cli._output import drop_output, open_streams
+from dynakv.cli._requests import (
+    _bench,
+    _collections,
+    _data,
+    _explain,
+    _lock,
+    _resolve,
+    _scan,
+    _shell,
+    _typed,
+)
+from dynakv.cli._shared._connecting import use_certificate, use_user
+from dynakv.cli._shared._errors import FAILED
+from dynakv.cli._shared._help import RootGroup
+from dynakv.cli._shared._options import Certificate, User
+from dynakv.cli._shared._output import drop_output, open_streams
+from dynakv.cli._transfer import _backups, _export, _import, _keep
 
 __all__ = ["app", "run"]
 

@@ -16,8 +16,8 @@ from dynakv._server.status import NodeStatus, PeerStatus, equal_ago_of_pairs
 typer_testing = pytest.importorskip("typer.testing")
 pytest.importorskip("rich")
 
-from dynakv.cli import _serve  # noqa: E402
 from dynakv.cli._app import app  # noqa: E402
+from dynakv.cli._machine import _serve  # noqa: E402
 
 FAILED, USAGE = 1, 2
 PAIRS = [["n0", "n1"], ["n0", "n2"], ["n1", "n2"]]

@@ -163,7 +163,7 @@ def test_the_commands_need_confirmation(cluster, kv, key, monkeypatch):
     assert (refused.exit_code, "--yes" in refused.output) == (2, True)
 
     terminal = SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True))
-    monkeypatch.setattr("dynakv.cli._buckets.sys", terminal)
+    monkeypatch.setattr("dynakv.cli._operations._buckets.sys", terminal)
     declined = CliRunner().invoke(app, ["bucket", "clear", key, *at], input="\n")
     assert (declined.exit_code, "about 1 key " in declined.output) == (1, True)
     assert kv.bucket(key).get("k").exists

@@ -16,9 +16,9 @@ from dynakv._admin.merkle import Answer, Asking, Question, Result, compare_slot,
 typer_testing = pytest.importorskip("typer.testing")
 pytest.importorskip("rich")
 
-from dynakv.cli import _repair_progress  # noqa: E402
 from dynakv.cli._app import app  # noqa: E402
-from dynakv.cli._repair_progress import Estimate  # noqa: E402
+from dynakv.cli._operations import _repair_progress  # noqa: E402
+from dynakv.cli._operations._repair_progress import Estimate  # noqa: E402
 
 FAILED, USAGE = 1, 2
 

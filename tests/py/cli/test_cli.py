@@ -23,8 +23,9 @@ from dynakv import __main__ as entry
 typer_testing = pytest.importorskip("typer.testing")
 pytest.importorskip("rich")
 
-from dynakv.cli import _cluster, _doctor, _node_settings  # noqa: E402
 from dynakv.cli._app import app  # noqa: E402
+from dynakv.cli._machine import _doctor, _node_settings  # noqa: E402
+from dynakv.cli._operations import _cluster  # noqa: E402
 
 WaitUntil = Callable[..., None]
 FAILED, USAGE, QUORUM, CONFLICT = 1, 2, 3, 4

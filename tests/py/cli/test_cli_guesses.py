@@ -25,7 +25,7 @@ def test_keys_shows_the_right_call(run_cli, words):
     [("90", 90), ("1e3", 1000), ("250ms", 0.25), ("5m", 300), ("1h30m5s", 5405), ("1.5d", 129600)],
 )
 def test_a_duration_is_seconds_or_has_units(text, seconds):
-    from dynakv.cli._durations import parse_duration
+    from dynakv.cli._shared._durations import parse_duration
 
     assert parse_duration(text) == seconds
 

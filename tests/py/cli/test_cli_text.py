@@ -15,7 +15,8 @@ import pytest
 typer = pytest.importorskip("typer")
 
 from dynakv._common.escapes import quoted  # noqa: E402
-from dynakv.cli import _output, _watch  # noqa: E402
+from dynakv.cli._operations import _watch  # noqa: E402
+from dynakv.cli._shared import _output  # noqa: E402
 
 HOSTILE = "\x1b]0;title\x07\x9b2J\u202e\r"
 ODD_KEYS = [
@@ -73,7 +74,7 @@ def test_the_console_escapes_what_commands_print_directly(capsys):
 
 @pytest.mark.posix
 def test_get_escapes_a_value_only_on_a_terminal(run_cli, kv, key, cluster, monkeypatch):
-    from dynakv.cli._data import get
+    from dynakv.cli._requests._data import get
 
     kv.put(key, b"a\tb\n\x1b[2J")
     assert run_cli("get", key).stdout_bytes == b"a\tb\n\x1b[2J"

@@ -13,7 +13,7 @@ from dynakv._system.files import locked
 
 pytest.importorskip("typer")
 
-from dynakv.cli import _export
+from dynakv.cli._transfer import _export
 
 
 @pytest.fixture

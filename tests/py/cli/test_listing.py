@@ -12,7 +12,7 @@ from tests.batches import outcomes_of
 
 pytest.importorskip("typer")
 
-from dynakv.cli import _scan
+from dynakv.cli._requests import _scan
 
 
 def test_only_a_terminal_has_a_default_limit(run_cli, kv, key, monkeypatch):

@@ -9,7 +9,7 @@ import pytest
 
 pytest.importorskip("typer")
 
-from dynakv.cli._progress import Progress
+from dynakv.cli._shared._progress import Progress
 
 
 class Terminal(io.StringIO):

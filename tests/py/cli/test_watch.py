@@ -10,9 +10,9 @@ import pytest
 
 typer_testing = pytest.importorskip("typer.testing")
 
-from dynakv.cli import _watch  # noqa: E402
 from dynakv.cli._app import app  # noqa: E402
-from dynakv.cli._watch import changes, rates  # noqa: E402
+from dynakv.cli._operations import _watch  # noqa: E402
+from dynakv.cli._operations._watch import changes, rates  # noqa: E402
 
 
 @pytest.fixture

@@ -113,7 +113,7 @@ def test_every_module_can_be_imported_without_those_that_windows_lacks(run_pytho
     done = run_python(
         "import sys\n"
         "sys.modules |= dict.fromkeys(['fcntl', 'grp', 'pwd', 'resource', 'termios'])\n"
-        "import dynakv, dynakv.cli._app, dynakv.cli._doctor, dynakv.viz, pytest_dynakv"
+        "import dynakv, dynakv.cli._app, dynakv.cli._machine._doctor, dynakv.viz, pytest_dynakv"
     )
     assert done.returncode == 0, done.stderr
 

@@ -231,7 +231,7 @@ def test_the_earliest_expiry_in_the_chain_is_reported(first, middle_in, tmp_path
     with serving(home) as node:
         round_trip(node, home)
         assert days_left(node) == 9
-    doctor = pytest.importorskip("dynakv.cli._doctor")
+    doctor = pytest.importorskip("dynakv.cli._machine._doctor")
     (finding,) = doctor.check_certificate(str(home))
     assert finding.state == "warn"
     assert ("n1/tls.crt is" if first == "n1" else f'"CN={first}"') in finding.detail

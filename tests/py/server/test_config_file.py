@@ -74,7 +74,7 @@ def test_a_member_may_be_named_like_a_setting(tmp_path):
 
 @pytest.mark.parametrize("name", dynakv.NodeConfig(storage="memory").to_fields())
 def test_no_value_of_any_setting_gives_a_traceback(tmp_path, name):
-    node_config = pytest.importorskip("dynakv.cli._node_settings").node_config
+    node_config = pytest.importorskip("dynakv.cli._machine._node_settings").node_config
     path = tmp_path / "node.toml"
     refused = 0
     for value in ("1", "-1.5", "nan", "true", '"x"', '""', "[]", "[[1]]", "{a = 1}", "12:00:00"):

@@ -13,7 +13,7 @@ import dynakv
 import pytest
 from dynakv._server import memory_limits
 from dynakv._server.memory import MIB, divide_memory, parse_memory
-from dynakv.cli._doctor import check_memory
+from dynakv.cli._machine._doctor import check_memory
 
 from tests.batches import outcomes_of
 

@@ -11,8 +11,8 @@ import pytest
 typer_testing = pytest.importorskip("typer.testing")
 pytest.importorskip("rich")
 
-from dynakv.cli import _serve  # noqa: E402
 from dynakv.cli._app import app  # noqa: E402
+from dynakv.cli._machine import _serve  # noqa: E402
 
 KEYS = [f"k{i}" for i in range(50)]
 

@@ -72,7 +72,7 @@ def test_a_cluster_never_leaves_out_a_certificate_that_it_was_given(tmp_path: Pa
 
 
 def test_doctor_looks_at_a_certificate(tmp_path: Path) -> None:
-    doctor = pytest.importorskip("dynakv.cli._doctor")
+    doctor = pytest.importorskip("dynakv.cli._machine._doctor")
     authority = make_authority(tmp_path / "ca")
 
     def state(directory: Path) -> str:

@@ -1,0 +1,1 @@
+"""The commands that work on this machine: its nodes, their files and simulations."""

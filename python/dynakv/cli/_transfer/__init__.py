@@ -1,0 +1,1 @@
+"""The commands that move data in bulk: imports, exports, backups and copies."""
