@@ -1,4 +1,7 @@
-"""The objects of a JSON file, one at a time: JSON Lines, an array, or objects in a row."""
+"""The objects of a JSON file, one at a time: JSON Lines, an array, or objects in a row.
+
+ijson is not used, because it changes numbers and hides repeated fields.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The rows of a CSV or TSV file, one at a time, by the names in its header."""
+"""The rows of a CSV or TSV file, one at a time, by the names in its header.
+
+`csv.Sniffer` is not used, because its guesses strip apostrophes from keys.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """Converts dataclasses and `TypedDict` classes to JSON and back, by their type annotations.
 
 The base install has no library that could do this, and what is stored must not depend on which
-packages a program happens to have.
+packages a program happens to have. msgspec reads no union of dataclasses. It and pydantic write
+other bytes for times and floats, and bytes identify the members of stored sets.
 """
 
 from __future__ import annotations
