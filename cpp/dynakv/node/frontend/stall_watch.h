@@ -7,6 +7,8 @@
 // Threads: the node's.
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <optional>
 
 #include "dynakv/base/time.h"
@@ -20,11 +22,20 @@ inline constexpr Duration kStallCheckInterval = milliseconds(100);
 inline constexpr Duration kStallHoldTime = milliseconds(200);
 /// An overloaded loop may never empty its sockets.
 inline constexpr Duration kCatchUpTimeMax = seconds(1);
+/// A read of this size is a part of a backlog, and not the next request of a live client.
+inline constexpr std::size_t kBacklogReadBytes = 1024;
 
 struct Stall {
   Instant began;
   /// Pending input does not run before this time, which reveals the clients that have closed.
   Instant held_until;
+
+  /// The end of a connection's hold after a further read. A backlog that is still arriving may end
+  /// in a close, so it prolongs the hold, by kCatchUpTimeMax at most.
+  Instant held_until_after(Instant now, std::size_t read_bytes) const {
+    if (read_bytes < kBacklogReadBytes) return held_until;
+    return std::clamp(now + kStallHoldTime, held_until, held_until + kCatchUpTimeMax);
+  }
 };
 
 class StallWatch {

@@ -55,5 +55,15 @@ TEST_F(StallWatchTest, AnOverloadedLoopStopsCatchingUp) {
   EXPECT_FALSE(turn({}, false));
 }
 
+TEST(Stall, OnlyABacklogProlongsTheHoldAndOnlyForAWhile) {
+  const Instant resumed = Instant{} + seconds(10);
+  const Stall stall{Instant{}, resumed + kStallHoldTime};
+  const Instant later = resumed + milliseconds(300);
+  EXPECT_EQ(stall.held_until_after(later, kBacklogReadBytes - 1), stall.held_until);
+  EXPECT_EQ(stall.held_until_after(later, kBacklogReadBytes), later + kStallHoldTime);
+  EXPECT_EQ(stall.held_until_after(later + seconds(5), kBacklogReadBytes),
+            stall.held_until + kCatchUpTimeMax);
+}
+
 }  // namespace
 }  // namespace dynakv

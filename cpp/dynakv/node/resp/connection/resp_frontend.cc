@@ -116,6 +116,7 @@ void RespFrontend::handle_bytes(ConnectionId connection, BytesView bytes) {
   if (turns_.has_waited_long(connection) && transport_->is_input_over(connection)) {
     client.pipeline.close();
   }
+  if (client.is_held) hold(client, client.stall.held_until_after(now_().steady, bytes.size()));
   client.pipeline.feed(bytes);
   wake(connection);
 }
@@ -151,12 +152,17 @@ void RespFrontend::wake(ConnectionId connection) {
   }
 }
 
+void RespFrontend::hold(Client& client, Instant until) {
+  Instant& delayed_until = client.pipeline.session().delayed_until;
+  delayed_until = std::max(delayed_until, until);
+  client.is_held = true;
+}
+
 void RespFrontend::note_stall(const Stall& stall) {
   for (auto& [connection, client] : clients_) {
     if (!client.pipeline.has_pending_input()) continue;
-    Instant& delayed_until = client.pipeline.session().delayed_until;
-    delayed_until = std::max(delayed_until, stall.held_until);
-    client.is_held = true;
+    client.stall = stall;
+    hold(client, stall.held_until);
     wake(connection);
   }
 }

@@ -61,8 +61,11 @@ class RespFrontend final : public Frontend, private TransportHandler {
     bool is_gone = false;
     /// Its input has waited through a stall, and is dropped if it ends before the delay does.
     bool is_held = false;
+    /// The last one that it has waited through.
+    Stall stall;
   };
 
+  static void hold(Client& client, Instant until);
   void handle_open(ConnectionId connection, bool dialled) override;
   void handle_bytes(ConnectionId connection, BytesView bytes) override;
   bool handle_end_of_input(ConnectionId connection) override;
