@@ -210,7 +210,7 @@ def test_a_cluster_has_nodes_of_both_platforms(foreign_disks, tmp_path):
                 lambda: all("foreign" in {p.name for p in s.peers} for s in kv.admin.status()),
                 timeout=120,
             )
-            kv.admin.commit(kv.admin.plan(join=["foreign"]))
+            kv.admin.commit(kv.admin.plan(join=["foreign"], n=2))
             cluster.wait_until("rebalanced", timeout=300)
             assert cluster.layout().slots_owned()["foreign"] > 0
             cluster.kill(0)

@@ -57,14 +57,18 @@ def key_operations(sim, cli, _folder):
     }
 
 
-def scans(sim, cli, _folder):
+def scans(sim, _cli, _folder):
     kv = sim.client()
     return {
         "scan": lambda: list(kv.scan()),
         "buckets": kv.buckets,
         "collections": lambda: list(kv.collections()),
-        "export": lambda: cli("export"),
     }
+
+
+def exports(_sim, cli, _folder):
+    """Any member may hold a hint that an export waits for, so it asks all."""
+    return {"export": lambda: cli("export")}
 
 
 def backups(sim, _cli, folder):
@@ -129,6 +133,7 @@ def costs(group, nodes, sim_cli, folder):
     [
         (key_operations, 100, False, 0.01),
         (scans, 100, False, 0.1),
+        (exports, 100, True, 0.1),
         (backups, 100, True, 1),
         (surveys, 100, True, 1),
         (moves, 40, True, 2),  # simulating them on 100 nodes takes minutes

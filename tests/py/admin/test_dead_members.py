@@ -98,7 +98,7 @@ def test_the_only_joining_node_of_a_single_node_dies():
     with dynakv.LocalCluster(1, storage="memory") as cluster:
         kv = fill(cluster)
         cluster.add_node()
-        planned = kv.admin.plan(join=["n1"])
+        planned = kv.admin.plan(join=["n1"], n=1)
         kill(cluster, kv, 1)
         kv.admin.commit(planned)
         with pytest.raises(dynakv.QuorumTimeout, match="--dead n1 --force") as refusal:
