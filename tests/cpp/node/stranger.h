@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "dynakv/adapters/wire/wire_codec.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
 #include "tests/cpp/node/test_cluster.h"
 
 namespace dynakv {
@@ -46,13 +47,17 @@ class Stranger {
     send(frame);
   }
 
-  /// The next message; nothing when the node closes first, or says nothing for the time.
+  /// The next message; nothing when the node closes first, or says nothing for the time. Notices of
+  /// a long transfer are skipped.
   std::optional<Message> receive() {
     for (;;) {
       auto message = reader_.next();
       if (!message.has_value()) return std::nullopt;
-      if (message->has_value()) return std::move(**message);
-      if (!read_some()) return std::nullopt;
+      if (!message->has_value()) {
+        if (!read_some()) return std::nullopt;
+      } else if (!holds_alternative<TransferNotice>((*message)->body)) {
+        return std::move(**message);
+      }
     }
   }
   /// True when the node closes the connection within the time.
