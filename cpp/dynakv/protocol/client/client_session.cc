@@ -617,8 +617,9 @@ void ClientSession::handle_get_reply(Now now, PendingOperation& pending, GetRepl
   if (!verdict) return finish(pending, refused(verdict.error()), out);
   switch (*verdict) {
     case SessionGuarantees::ReadVerdict::accepted:
-      if (pending.try_confirm_absence(reply)) return attempt(now, pending, out);
       return finish(pending, std::move(reply), out);
+    case SessionGuarantees::ReadVerdict::unconfirmed:
+      return attempt(now, pending, out);
     case SessionGuarantees::ReadVerdict::overtaken:
       pending.excuse_attempt();
       return attempt(now, pending, out);

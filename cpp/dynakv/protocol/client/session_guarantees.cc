@@ -97,7 +97,9 @@ Result<SessionGuarantees::ReadVerdict> SessionGuarantees::check_read(PendingOper
   const FlowId flow = get.options.flow;
   reply.origin = {pending.hashes.bucket_hash, pending.attempt.layout};
   if (is_outdated(reply.origin)) return ReadVerdict::overtaken;
-  if (!is_tracked(pending, flow)) return ReadVerdict::accepted;
+  if (!is_tracked(pending, flow)) {
+    return pending.try_confirm_absence(reply) ? ReadVerdict::unconfirmed : ReadVerdict::accepted;
+  }
   auto read = SeenVersion::of_object(reply.object);
   if (!read) return fail(read.error());
   const SeenVersion* seen = memory_.find(flow, pending.scope);
@@ -124,6 +126,7 @@ Result<SessionGuarantees::ReadVerdict> SessionGuarantees::check_read(PendingOper
   } else if (goes_back && !is_all_there_is) {
     return ReadVerdict::stale;
   }
+  if (pending.try_confirm_absence(reply)) return ReadVerdict::unconfirmed;
   if (!get.options.is_provisional) {
     if (seen == nullptr || *seen != *read) {
       memory_.set(flow, pending.scope, std::move(*read), pending.hashes.bucket_hash);

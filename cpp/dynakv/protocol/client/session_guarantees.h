@@ -24,6 +24,8 @@ class SessionGuarantees {
     overtaken,
     /// The owners that answered are behind the session.
     stale,
+    /// It found no value, which R owners must now confirm. The session is unchanged.
+    unconfirmed,
   };
 
   SessionGuarantees(const ClusterView& view, std::size_t context_count_max)

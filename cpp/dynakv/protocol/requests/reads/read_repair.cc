@@ -25,7 +25,7 @@ QuorumState ReadRepairer::continue_blocking(Now now, PendingRead& read, Outbox& 
   if (!lacking.empty()) send(now, read, std::move(lacking), shown_, out);
   const QuorumGroups groups = read.route.groups_that_meet(
       protected_r_of(read.request, read.route.bucket), shared_->identity.id());
-  // An older client that repeats a stale read with all owners does not say what its own R is.
+  // `original_r` cannot tell a read of all owners from one that repeats a read with the default R.
   const bool needs_all = read.r == QuorumSize::all();
   if (needs_all ? !full_.empty() : lacks_space(groups)) return QuorumState::failed;
   const auto holds = [this](const NodeId& owner) { return is_holder(owner); };
