@@ -128,11 +128,13 @@ constexpr std::uint64_t kThinLinkEvery = 16;
 
 /// Successive seeds of one remainder take the scenarios in turn.
 void run_scenario(std::uint64_t seed, RunResult& result) {
-  constexpr std::array kScenarios{dynakv::check_extended_expiry,    dynakv::check_power_cut,
-                                  dynakv::check_concurrent_updates, dynakv::check_logouts,
-                                  dynakv::check_sequential_writes,  dynakv::check_consumed_jobs,
-                                  dynakv::check_neighbours,         dynakv::check_long_outage,
-                                  dynakv::check_reaping_rate};
+  constexpr std::array kScenarios{
+      dynakv::check_extended_expiry,    dynakv::check_power_cut,
+      dynakv::check_concurrent_updates, dynakv::check_logouts,
+      dynakv::check_sequential_writes,  dynakv::check_consumed_jobs,
+      dynakv::check_neighbours,         dynakv::check_long_outage,
+      dynakv::check_reaping_rate,       dynakv::check_one_winner,
+      dynakv::check_expired_space,      dynakv::check_killed_during_load};
   // Plans have one application, so only a scenario can reach this situation.
   constexpr std::size_t kSpared = place_of(dynakv::Sometimes::modest_sender_was_spared);
   const std::uint64_t spared_before = dynakv::point_counts()[kSpared];

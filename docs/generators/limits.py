@@ -173,7 +173,7 @@ LIMITS = {
         Limit("Time in which a peer reads no output", duration, _NODE, "output_stall_timeout",
               "The connection is closed."),
         Limit("Stored hints", size, _OPTIONS, "HintOptions::bytes_max",
-              "Only hints that a quorum needs are accepted, while the disk has ample room. "
+              "Only hints that a quorum needs are accepted, until the disk is nearly full. "
  "Anti-entropy repairs the owner."),
         Limit("Age of an owner's oldest hint", duration, _OPTIONS, "HintOptions::age_max",
               "The same, for the hints of that owner."),

@@ -51,6 +51,11 @@ struct WallTime {
   constexpr std::int64_t deadline_after(std::int64_t ttl_ms) const {
     return milliseconds + uncertainty_ms + ttl_ms;
   }
+  /// Whether this Unix time has passed by some of the members' clocks only.
+  constexpr bool is_disputed(std::int64_t time_ms) const {
+    return uncertainty_ms != 0 && time_ms > milliseconds &&
+           time_ms - milliseconds <= uncertainty_ms;
+  }
   auto operator<=>(const WallTime&) const = default;
 };
 

@@ -28,6 +28,10 @@ namespace dynakv {
   X(deadline_takes_later_writes, "I32: a deadline removes what was written after it passed")      \
   X(stale_write_erases_expired, "I32: any write erases the entries that it finds expired")        \
   X(new_deadline_revives_expired, "I32: a new deadline extends one that had passed")              \
+  X(stub_wins_join,             "I32: the stub of an expired entry replaces the extended entry")  \
+  X(any_entry_becomes_stub,     "I32: a stub replaces data that an extension does not carry")     \
+  X(rival_is_overlooked,        "I48: an owner reports no rival of a conditional write")          \
+  X(disputed_deadline_is_used,  "I41: a write goes to a key that has expired by some clock")      \
   X(condition_misses_delete,    "I33: if_context passes although what was read is deleted")       \
   X(quorum_counts_twice,        "B33: a node that answers twice counts twice")                    \
   X(quorum_one_too_few,         "I9: one acknowledgement less than W is enough")                  \

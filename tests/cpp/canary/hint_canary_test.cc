@@ -22,7 +22,7 @@ Dot write_as_fallback(HintTable& hints, MemoryStore& store) {
   auto draft = hints.open(kNow, NodeId{1, 1}, {"default", "k"}, ObjectKind::siblings).value();
   const Dot dot = hints.next_dot(draft, {});
   draft.object.put({}, dot, Payload{"v", "", {}, 0, 0});
-  hints.save(std::move(draft));
+  hints.save(Now{}, draft);
   EXPECT_TRUE(store.write_step().has_value());
   return dot;
 }

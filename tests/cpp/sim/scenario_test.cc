@@ -25,6 +25,10 @@ TEST(Scenarios, I41ADisputedTimeEndsNothingEarlyAndNoLockLate) {
   expect_no_violation(check_power_cut, 30);
 }
 
+TEST(Scenarios, I42AKilledNodeFailsNoPutOfABulkLoad) {
+  expect_no_violation(check_killed_during_load, 40);
+}
+
 TEST(Scenarios, I44ConcurrentUpdatesLoseNoEdit) {
   expect_no_violation(check_concurrent_updates, 12);
 }
@@ -45,12 +49,19 @@ TEST(Scenarios, I46WaitingRequestsDelayNoOtherApplication) {
 
 TEST(Scenarios, I47PutsOutlastTheLimitsForHints) { expect_no_violation(check_long_outage, 6); }
 
-TEST(Scenarios, I47ReapingKeepsUpOverLongLinks) { expect_no_violation(check_reaping_rate, 3); }
+TEST(Scenarios, I47ReapingKeepsUpOverLongLinksAndBesideASlowDisk) {
+  expect_no_violation(check_reaping_rate, 6);
+}
+
+TEST(Scenarios, I48AConditionHasOneWinner) { expect_no_violation(check_one_winner, 30); }
+
+TEST(Scenarios, I49ExpiredValuesFreeTheirSpace) { expect_no_violation(check_expired_space, 20); }
 
 TEST(ScenariosExtended, HoldForManySeeds) {
-  for (const auto check : {check_extended_expiry, check_power_cut, check_concurrent_updates,
-                           check_logouts, check_sequential_writes, check_consumed_jobs,
-                           check_neighbours, check_long_outage, check_reaping_rate}) {
+  for (const auto check :
+       {check_extended_expiry, check_power_cut, check_concurrent_updates, check_logouts,
+        check_sequential_writes, check_consumed_jobs, check_neighbours, check_long_outage,
+        check_reaping_rate, check_one_winner, check_expired_space, check_killed_during_load}) {
     expect_no_violation(check, 300);
   }
 }

@@ -217,3 +217,27 @@ def test_a_disputed_time_lengthens_ttls_but_not_locks(error):
     assert all(takes_lock(rival, key) for key in KEYS)
     assert_whole(sim, "old")
     assert HOUR - 60 < min(ttls(sim, "new")) - max(error, 0) < HOUR
+
+
+@pytest.mark.parametrize("kind", ["crdt", "strong"])
+def test_an_add_is_refused_while_it_is_disputed_whether_its_key_has_expired(kind):
+    sim = simulation()
+    bucket = sim.client("app").bucket(kind)
+    bucket.set("expired").add("tea", ttl=300)
+    bucket.set("alive").add("tea", ttl=HOUR)
+    for node in range(3):
+        sim.crash(node, lose_unsynced=True)
+    sim.run_for(600)
+    sim.skew(0, -HOUR)
+    sim.restart(0)
+    sim.restart(1)
+    sim.run_for(5)
+    with pytest.raises(dynakv.QuorumUnavailable, match="clocks") as refused:
+        bucket.set("expired").add("milk")
+    assert not refused.value.in_doubt
+    bucket.set("alive").add("milk")
+    sim.restart(2)
+    sim.run_for(10)
+    bucket.set("expired").add("milk")
+    assert set(bucket.set("expired").get()) == {b"milk"}
+    assert set(bucket.set("alive").get()) == {b"tea", b"milk"}

@@ -153,3 +153,65 @@ def test_a_hundred_refills_of_a_cache_leave_one_value():
         return await clients[0].get("k", r="all")
 
     assert len(run_with_clients("crdt", main).siblings) == 1
+
+
+def race_beside_a_broken_link(prepare, write, nodes=3, **options):
+    """Return, for each key, the outcomes of two writers whose nodes cannot reach each other."""
+    sim = dynakv.Simulation(nodes, seed=1, **options)
+    keys = [f"k{number}" for number in range(40)]
+
+    async def main():
+        ann, bob = [await sim.client_async(name, via=node) for node, name in enumerate("ab")]
+        for key in keys:
+            await prepare(ann, key)
+        sim.partition([0], [1])
+        await asyncio.sleep(10)
+        outcomes = [
+            await asyncio.gather(write(ann, key, b"a"), write(bob, key, b"b"), return_exceptions=True)
+            for key in keys
+        ]
+        sim.heal()
+        await asyncio.sleep(30)
+        return [(each, await ann.get(key, r="all")) for key, each in zip(keys, outcomes)]
+
+    races = sim.run(main())
+    errors = [each for pair, _ in races for each in pair if isinstance(each, Exception)]
+    assert all(isinstance(error, dynakv.DynakvError) for error in errors)
+    assert any(error.in_doubt for error in errors)
+    return races
+
+
+def winners(pair):
+    return [name for name, each in zip([b"a", b"b"], pair) if not isinstance(each, Exception)]
+
+
+@pytest.mark.parametrize("options", [{}, {"nodes": 5}, {"w": 1, "r": 1}])
+def test_a_name_has_one_owner_beside_a_broken_link(options):
+    races = race_beside_a_broken_link(
+        lambda kv, key: kv.get(key), lambda kv, key, who: kv.put(key, who, if_absent=True), **options
+    )
+    assert any(winners(pair) for pair, _ in races)
+    for pair, found in races:
+        assert found.values == winners(pair)
+        assert len(winners(pair)) <= 1
+
+
+def test_an_acknowledged_update_beside_a_broken_link_has_no_acknowledged_sibling():
+    def append(kv, key, who):
+        return kv.update(key, lambda old: old + who)
+
+    races = race_beside_a_broken_link(lambda kv, key: kv.put(key, b"-", w="all"), append)
+    for pair, found in races:
+        assert any(all(who in value for who in winners(pair)) for value in found.values)
+        assert all(value.count(who) <= 1 for value in found.values for who in (b"a", b"b"))
+
+
+def test_a_local_condition_works_while_another_datacenter_is_cut_off():
+    zones = [f"dc{datacenter}/r{rack}" for datacenter in (1, 2) for rack in range(3)]
+    sim = dynakv.Simulation(6, seed=1, n=6, zones=zones)
+    ann, bob = (sim.client(name, via=node) for node, name in enumerate("ab"))
+    sim.partition([0, 1, 2], [3, 4, 5])
+    sim.run_for(10)
+    assert ann.put("k", b"ann", if_absent=True, w="local_quorum")
+    with pytest.raises(dynakv.ConditionFailed):
+        bob.put("k", b"bob", if_absent=True, w="local_quorum")

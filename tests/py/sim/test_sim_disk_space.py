@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 
 import dynakv
@@ -86,7 +87,7 @@ def test_expired_values_are_removed(conflict):
     assert max(stored_bytes(sim)) < 5 * len(VALUE)
 
 
-@pytest.mark.parametrize("conflict", ["siblings", "lww"])
+@pytest.mark.parametrize("conflict", ["siblings", "lww", "crdt"])
 def test_expired_values_are_removed_while_a_member_is_down(conflict):
     sim = simulation(conflict)
     kv = sim.client()
@@ -122,3 +123,101 @@ def test_one_fast_clock_removes_no_value_and_replicas_converge():
     sim.run_for(150)
     assert len(set(stored_bytes(sim))) == 1
     assert stored_bytes(sim)[0] < len(VALUE)
+
+
+@pytest.mark.parametrize("conflict", ["siblings", "lww", "crdt"])
+@pytest.mark.parametrize(("nodes", "down"), [(3, [2]), (5, [0, 1])])
+def test_a_cache_fills_no_disk_during_an_outage(conflict, nodes, down):
+    sim = simulation(conflict, nodes)
+    bucket = sim.client().bucket("b")
+    for node in range(nodes):
+        sim.disk_capacity(node, 2_000_000)
+    for node in down:
+        sim.crash(node)
+    for minute in range(30):
+        for number in range(6):
+            bucket.put(f"{minute}:{number}", bytes(20_000), ttl=60)
+        sim.run_for(60)
+    for node in down:
+        sim.restart(node)
+    sim.run_for(300)
+    assert not list(bucket.scan())
+    assert max(stored_bytes(sim)) < 20_000
+
+
+@pytest.mark.parametrize("full", [[0], [0, 1]])
+@pytest.mark.parametrize("is_set", [False, True])
+def test_full_nodes_free_expired_crdt_keys_that_differ_from_the_others(is_set, full):
+    sim = simulation("crdt")
+    bucket = sim.client().bucket("b").with_options(w=1)
+    for node in full:
+        sim.disk_capacity(node, CAPACITY)
+    for count, number in enumerate([*range(50), *range(50)]):
+        with contextlib.suppress(dynakv.DiskFull):
+            if is_set:
+                bucket.set(f"k{number}").add(b"%d" % count + VALUE, ttl=20)
+            else:
+                bucket.put(f"k{number}", VALUE, ttl=20)
+    assert stored_bytes(sim)[2] > stored_bytes(sim)[0] >= CAPACITY
+    sim.run_for(600)
+    assert stored_bytes(sim) == [0, 0, 0]
+
+
+def test_hints_that_fill_their_share_of_the_disks_report_a_lack_of_space():
+    sim = simulation("siblings", nodes=5)
+    bucket = sim.client().bucket("b")
+    key = next(k for k in map(str, itertools.count()) if {0, 1} <= set(sim.where(k, bucket="b")))
+    for node in set(range(5)) - set(sim.where(key, bucket="b")):
+        sim.disk_capacity(node, CAPACITY)
+    sim.crash(0)
+    sim.crash(1)
+    sim.run_for(5)
+    owners = sim.where(key, bucket="b")
+    keys = (k for k in map(str, range(5000)) if set(sim.where(k, bucket="b")) == set(owners))
+    with pytest.raises(dynakv.DynakvError, match="a disk is full"):
+        [bucket.put(each, VALUE) for each in keys]
+
+
+def test_an_extension_on_an_isolated_owner_keeps_the_members_that_it_has_not_seen():
+    sim = simulation("crdt")
+    members = {b"%d" % number + b"x" * 500 for number in range(2)}
+    cart = sim.client("app", via=1).bucket("b").with_options(w="all").set("k")
+    cart.add(min(members), ttl=30)
+    alone = sim.client("alone", via=0).bucket("b").with_options(r=1, w=1)
+    sim.partition([0], [1, 2])
+    sim.run_for(10)
+    sim.client("app", via=1).bucket("b").set("k").add(max(members))
+    alone.set("k").add("late", ttl=3600)
+    sim.run_for(300)
+    sim.heal()
+    sim.run_for(120)
+    sim.crash(0)
+    assert set(sim.client("reader").bucket("b").set("k").get()) == {*members, b"late"}
+
+
+def test_overwritten_values_are_freed_during_an_outage_also_after_a_restart():
+    sim = simulation("crdt")
+    bucket = sim.client().bucket("b")
+    sim.crash(2)
+    for node in range(2):
+        sim.crash(node)
+        sim.restart(node)
+    sim.run_for(10)
+    for number in [*range(20), *range(20)]:
+        bucket.put(f"k{number}", VALUE, ttl=20)
+    sim.run_for(200)
+    assert max(stored_bytes(sim)) < 5 * len(VALUE)
+
+
+def test_values_that_expire_during_a_full_stop_are_left_to_reap_rounds():
+    sim = simulation("crdt")
+    for number in range(20):
+        sim.client().bucket("b").put(f"k{number}", VALUE, ttl=20, w="all")
+    for node in range(3):
+        sim.crash(node)
+    sim.run_for(3600)
+    for node in range(3):
+        sim.restart(node)
+    sim.run_for(120)
+    assert stored_bytes(sim) == [0, 0, 0]
+    assert not any(node["expired_values_dropped"] for node in sim.metrics.values())

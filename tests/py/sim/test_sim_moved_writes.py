@@ -270,3 +270,23 @@ def test_a_clear_between_two_attempts_concerns_only_its_own_bucket(cleared):
     sim.run(put_beside_delete())
     # The clear has erased the first attempt, so the put takes effect after it.
     assert recover(sim, first).get("k").exists == (cleared == "default")
+
+
+@pytest.mark.parametrize("delay", [0.002, 0.006])
+@pytest.mark.parametrize(("count", "size"), [(1500, 3000), (20, 200_000), (3, 2_000_000)])
+@pytest.mark.parametrize("conflict", ["siblings", "lww", "crdt", "strong"])
+def test_a_node_that_is_killed_during_a_load_fails_no_put(conflict, count, size, delay):
+    sim = dynakv.Simulation(3, seed=1, buckets={"default": {"conflict": conflict}})
+    rows = {f"row{number}": bytes(size) for number in range(count)}
+
+    async def main():
+        kv = await sim.client_async("loader")
+        for number in range(30):
+            await kv.put(str(number), b"v")
+        asyncio.get_running_loop().call_later(delay, sim.kill, 1)
+        begun = sim.now
+        await kv.put_many(rows)
+        assert sim.now - begun < 3
+        return await kv.get_many(rows)
+
+    assert [len(found.value) for found in sim.run(main()).values()] == [size] * count

@@ -67,6 +67,14 @@ struct WireEnum<ReapStage> {
   static bool is_known(ReapStage v) { return v <= ReapStage::drop; }
 };
 template <>
+struct WireEnum<Rivalry> {
+  static bool is_known(Rivalry v) { return v <= Rivalry::unknown; }
+};
+template <>
+struct WireEnum<ObjectKind> {
+  static bool is_known(ObjectKind v) { return v <= ObjectKind::strong; }
+};
+template <>
 struct WireEnum<CopyState> {
   static bool is_known(CopyState v) { return v <= CopyState::damaged; }
 };
@@ -115,6 +123,8 @@ template <>
 struct WireBytesMin<SlotDigest> : std::integral_constant<std::size_t, 10> {};
 template <>
 struct WireBytesMin<SlotCopies> : std::integral_constant<std::size_t, 19> {};
+template <>
+struct WireBytesMin<ObjectVersion> : std::integral_constant<std::size_t, 28> {};
 template <>
 struct WireBytesMin<SlotRange> : std::integral_constant<std::size_t, 4> {};
 template <>

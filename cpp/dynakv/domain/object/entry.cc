@@ -48,6 +48,8 @@ Bytes encode_entry(const Entry& entry) {
     case EntryKind::head:
       out.raw(entry.value);
       break;
+    case EntryKind::stub:
+      break;
     case EntryKind::member:
       out.raw(entry.name);
       break;
@@ -70,7 +72,7 @@ std::optional<Entry> decode_entry(BytesView bytes) {
   if (entry.kind == EntryKind::value || entry.kind == EntryKind::subtotal) {
     entry.type = has_field ? DataType::map : DataType::scalar;
     if (has_field) entry.name = in.string();
-  } else if (has_field || entry.kind > EntryKind::head) {
+  } else if (has_field || entry.kind > EntryKind::stub) {
     return std::nullopt;
   }
   switch (entry.kind) {
@@ -90,6 +92,8 @@ std::optional<Entry> decode_entry(BytesView bytes) {
       entry.deadline_ms = static_cast<std::int64_t>(in.fixed<std::uint64_t>());
       if (entry.deadline_ms < 0) in.refuse();
       break;
+    case EntryKind::stub:
+      break;
   }
   if (!in.finished()) return std::nullopt;
   return entry;
@@ -108,6 +112,8 @@ std::string to_string(const Entry& entry) {
       return "reset of " + std::to_string(saturated(entry.total));
     case EntryKind::head:
       return "head of the partition";
+    case EntryKind::stub:
+      return "stub of expired data";
     case EntryKind::deadline:
       break;
   }

@@ -10,6 +10,7 @@
 //   mark     := run seen:varint total           tag 3
 //   deadline := unix_ms:u64                     tag 4; 0 = never
 //   head     := byte*                           tag 5; domain/strong/head.h
+//   stub     :=                                 tag 6
 //   run      := actor:u64 counter:varint
 //   total    := low:u64 high:u64                two's complement
 #pragma once
@@ -38,6 +39,8 @@ enum class EntryKind : std::uint8_t {
   deadline = 4,
   /// Only in a `strong` object.
   head = 5,
+  /// What remains of an expired value or member, under the same dot (expired_values.h).
+  stub = 6,
 };
 
 /// A scalar is a plain value, a counter, or both: increments add to a value that is an integer.
@@ -48,7 +51,7 @@ enum class DataType : std::uint8_t { none, scalar, set, map, list, sorted_set, s
 /// Refers to bytes that it does not own.
 struct Entry {
   EntryKind kind = EntryKind::value;
-  /// The type that the entry belongs to; none for marks and deadlines.
+  /// The type that the entry belongs to; none for marks, deadlines and stubs.
   DataType type = DataType::none;
   /// A set's member or a map's field.
   BytesView name;
@@ -64,6 +67,10 @@ struct Entry {
 Bytes encode_entry(const Entry& entry);
 /// Nothing if the bytes are malformed.
 std::optional<Entry> decode_entry(BytesView bytes);
+
+inline bool is_stub(BytesView encoded) {
+  return encoded.starts_with(static_cast<char>(EntryKind::stub));
+}
 
 /// For diagnostics, such as "member sea".
 std::string to_string(const Entry& entry);

@@ -25,6 +25,12 @@ bool wins_over(const Sibling& a, const Sibling& b) {
          std::tie(b.payload.written_at, b.dot, b.deleted);
 }
 
+/// Of two entries with one dot, a stub gives way to the full entry.
+bool gives_way(const Sibling& own, const Sibling& other) {
+  if (canary(DomainCanary::stub_wins_join)) return is_stub(other.payload.value);
+  return is_stub(own.payload.value);
+}
+
 }  // namespace
 
 std::optional<Object> Object::from_parts(ObjectKind kind, Context context,
@@ -157,6 +163,7 @@ void Object::join_siblings(const Object& other) {
     const bool take_mine =
         theirs == other.siblings_.end() || (mine != siblings_.end() && mine->dot <= theirs->dot);
     if (take_mine && theirs != other.siblings_.end() && mine->dot == theirs->dot) {
+      if (kind_ == ObjectKind::crdt && gives_way(*mine, *theirs)) *mine = *theirs;
       kept.push_back(std::move(*mine++));
       ++theirs;
     } else if (take_mine) {
@@ -202,7 +209,7 @@ std::size_t Object::expire(WallTime wall) {
 std::size_t Object::expire_entries(WallTime wall) {
   const EntryTable table(*this);
   if (table.is_expired(wall)) return std::exchange(siblings_, {}).size();
-  return std::ranges::any_of(table.rows, &EntryRow::is_lapsed) ? drop_lapsed_entries(*this) : 0;
+  return std::ranges::any_of(table.rows, &EntryRow::is_hidden) ? drop_hidden_entries(*this) : 0;
 }
 
 std::size_t Object::expire_siblings(WallTime wall) {
@@ -256,6 +263,10 @@ void ObjectOutline::add_entry(BytesView encoded) {
     has_malformed_entry = has_malformed_entry || kind != ObjectKind::strong;
     has_lasting = (has_data && !has_lifetime) || entry->value.starts_with('\1');
     return;
+  }
+  if (entry->kind == EntryKind::stub) {
+    has_stubs = true;
+    has_malformed_entry = has_malformed_entry || kind != ObjectKind::crdt;
   }
   has_data = has_data || entry->type != DataType::none;
   add_expiry(entry->deadline_ms);

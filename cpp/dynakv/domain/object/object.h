@@ -150,8 +150,9 @@ struct ObjectOutline {
   bool has_lifetime = false;
   /// Some value stays until it is replaced or deleted, or the object is a final head.
   bool has_lasting = false;
-  /// Of a `crdt` object: some entry holds data; some entry is malformed; marks less subtotals.
+  /// Of a `crdt` object: some entry holds data, is a stub, is malformed; marks less subtotals.
   bool has_data = false;
+  bool has_stubs = false;
   bool has_malformed_entry = false;
   std::int32_t spare_marks = 0;
   /// If has_lifetime: no value expires earlier.
@@ -169,7 +170,7 @@ struct ObjectOutline {
     has_lifetime = true;
   }
   /// Object::prepare_for_reader() may change the object.
-  bool hides_something() const { return has_lifetime || has_markers(context); }
+  bool hides_something() const { return has_lifetime || has_stubs || has_markers(context); }
   /// Follows add() for each sibling of a `crdt` object.
   void add_entry(BytesView encoded);
   bool is_absent() const { return context.empty() && dots.empty(); }
@@ -180,7 +181,8 @@ struct ObjectOutline {
   /// be read.
   bool replaces(const Context& older) const;
   /// Whether a join with that object would leave this one as it is. Contexts alone cannot tell: a
-  /// delete may leave the context as it was. REQUIRES: both are of one causal kind.
+  /// delete may leave the context as it was. A stub counts as its entry. REQUIRES: both are of one
+  /// causal kind.
   bool includes(const ObjectOutline& other) const;
 };
 

@@ -43,19 +43,21 @@ TypedEditor::TypedEditor(const TypedWriter& writer, const Object& object)
   // A hidden type or a leftover deadline must not reappear later.
   const DataType shown = type_;
   erase_data([&](const EntryRow& row) {
-    return row.is_lapsed ? is_erasable(row.period) : row.entry.type != shown;
+    return row.is_lapsed ? is_erasable(row.period) : row.entry.type != shown && !row.is_stub();
   });
-  if (shown == DataType::none) erase_deadlines();
+  erase_unused_deadlines();
+  is_disputed_ = is_disputed_ && exists();
 }
 
 void TypedEditor::enter_period() {
   const auto& periods = table_.periods;
   for (const EntryRow& row : table_.rows) {
-    if (row.entry.type != DataType::none) period_ = std::max(period_, row.period);
+    if (row.stands_for_data()) period_ = std::max(period_, row.period);
   }
   while (period_ < periods.size() && periods[period_].has_passed_by(writer_.wall.milliseconds)) {
     ++period_;
   }
+  is_disputed_ = period_ < periods.size() && writer_.wall.is_disputed(periods[period_].deadline_ms);
   if (period_ > 0) stamp_ = std::max(stamp_, periods[period_ - 1].end);
   for (EntryRow& row : table_.rows) {
     row.is_lapsed = row.entry.kind != EntryKind::mark && row.period != period_;
@@ -139,6 +141,12 @@ Status TypedEditor::check(TypedCondition condition) const {
 }
 
 Result<std::int64_t> TypedEditor::apply(const TypedStep& step) {
+  const bool depends_on_clock =
+      (is_disputed_ && step.kind != StepKind::put && step.kind != StepKind::clear) ||
+      (step.kind == StepKind::expire_at && writer_.wall.is_disputed(step.number));
+  if (depends_on_clock && !canary(DomainCanary::disputed_deadline_is_used)) {
+    return fail(disputed_expiry_error());
+  }
   const DataType type = traits_of(step.kind).type;
   if (type != DataType::none && exists() && type != type_) {
     return fail(wrong_type_error(type_, type));
@@ -196,7 +204,7 @@ void TypedEditor::commit(Object& object) {
       erased[i] = row.is_erased;
     } else if (!row.is_erased) {
       const bool is_deadline = row.entry.kind == EntryKind::deadline;
-      Bytes content_type = is_deadline ? encode_since(row.since) : Bytes(row.content_type);
+      Bytes content_type = is_deadline ? encode_deadline_times(row) : Bytes(row.content_type);
       added.push_back(
           {row.dot,
            {encode_entry(row.entry), std::move(content_type), row.written_at, 0, row.write_id}});
@@ -289,7 +297,7 @@ void TypedEditor::add(Entry entry, BytesView content_type) {
 void TypedEditor::erase(std::size_t index) {
   EntryRow& row = table_.rows[index];
   if (std::exchange(row.is_erased, true)) return;
-  if (!row.is_lapsed) --data_count_;
+  if (!row.is_hidden()) --data_count_;
   if (row.entry.kind != EntryKind::subtotal) return;
   const Entry mark = row.reset_mark();
   erase_marks_of(mark.run);
@@ -301,7 +309,7 @@ void TypedEditor::erase_data(Predicate is_chosen) {
   // erase() appends marks, which invalidates iterators.
   const std::size_t count = table_.rows.size();
   for (std::size_t i = 0; i < count; ++i) {
-    if (table_.rows[i].entry.type != DataType::none && is_chosen(table_.rows[i])) erase(i);
+    if (table_.rows[i].stands_for_data() && is_chosen(table_.rows[i])) erase(i);
   }
 }
 
@@ -332,17 +340,26 @@ void TypedEditor::erase_deadlines() {
   deadlines_.clear();
 }
 
+void TypedEditor::erase_unused_deadlines() {
+  // The entry of a stub may still return, and must not be permanent then.
+  const auto is_live_stub = [](const EntryRow& row) { return row.is_stub() && row.is_live(); };
+  if (exists() || deadlines_.empty() || std::ranges::any_of(table_.rows, is_live_stub)) return;
+  erase_deadlines();
+}
+
 std::int64_t TypedEditor::clear(bool only_seen) {
   const bool existed = exists();
   if (canary(DomainCanary::reset_erases_older_marks)) {
     for (const auto& [run, index] : table_.marks) table_.rows[index].is_erased = true;
   }
   erase_data([&](const EntryRow& row) { return !only_seen || is_seen(row); });
-  if (!exists()) erase_deadlines();
+  is_disputed_ = is_disputed_ && exists();
+  erase_unused_deadlines();
   return existed ? 1 : 0;
 }
 
 std::int64_t TypedEditor::put(const TypedStep& step) {
+  const HybridTime origin = origin_of_put();
   const std::int64_t existed = clear(false);
   add({.kind = EntryKind::value, .type = DataType::scalar, .value = step.value}, step.name);
   // The value replaces every period, so it extends any deadline that it has not seen. Without an
@@ -351,7 +368,22 @@ std::int64_t TypedEditor::put(const TypedStep& step) {
     if (row.entry.kind == EntryKind::deadline) row.is_erased = true;
   }
   add({.kind = EntryKind::deadline});
+  table_.rows.back().origin = origin;
   return existed;
+}
+
+HybridTime TypedEditor::origin_of_put() const {
+  if (!writer_.erasable_until_ms) return {};
+  HybridTime origin = kEndOfTime;
+  bool has_deadline = false;
+  // This includes what the constructor has erased, which another replica may still hold.
+  for (const EntryRow& row : std::span(table_.rows).first(stored_count_)) {
+    if (row.stands_for_data()) origin = std::min(origin, row.written_at);
+    if (row.entry.kind != EntryKind::deadline) continue;
+    origin = std::min(origin, row.origin);
+    has_deadline = true;
+  }
+  return has_deadline || origin == kEndOfTime ? origin : HybridTime{};
 }
 
 Result<std::int64_t> TypedEditor::increment(DataType type, const TypedStep& step) {
@@ -403,16 +435,19 @@ std::int64_t TypedEditor::put_field(const TypedStep& step) {
 
 std::int64_t TypedEditor::remove(BytesView name) {
   const bool was_present = erase_named(name);
-  if (!exists()) erase_deadlines();
+  erase_unused_deadlines();
   return was_present ? 1 : 0;
 }
 
 std::int64_t TypedEditor::set_deadline(std::int64_t deadline_ms) {
   if (!exists()) return 0;
   const HybridTime since = start_of_period();
+  HybridTime origin = deadlines_.empty() ? HybridTime{} : kEndOfTime;
+  for (const std::size_t index : deadlines_) origin = std::min(origin, table_.rows[index].origin);
   erase_deadlines();
   add({.kind = EntryKind::deadline, .deadline_ms = deadline_ms});
   table_.rows.back().since = since;
+  table_.rows.back().origin = origin;
   // It applies to every entry that it has seen, also to one from a clock that is ahead.
   if (deadline_ms != 0) table_.rows.back().written_at = newest_stamp_;
   return 1;

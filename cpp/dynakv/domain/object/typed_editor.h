@@ -86,8 +86,8 @@ class TypedEditor {
   Cell cell_of(BytesView name);
   /// A subtotal without a run starts one.
   void add(Entry entry, BytesView content_type = {});
-  /// Erases a value, member or subtotal. Another actor may be continuing its run concurrently, so
-  /// its subtotal leaves a mark.
+  /// Erases a value, member, subtotal or stub. Another actor may be continuing its run
+  /// concurrently, so its subtotal leaves a mark.
   void erase(std::size_t index);
   template <typename Predicate>
   void erase_data(Predicate is_chosen);
@@ -96,8 +96,11 @@ class TypedEditor {
   /// Erases hidden entries too. Returns whether the name was present.
   bool erase_named(BytesView name);
   void erase_deadlines();
+  void erase_unused_deadlines();
   std::int64_t clear(bool only_seen);
   std::int64_t put(const TypedStep& step);
+  /// See EntryRow::origin.
+  HybridTime origin_of_put() const;
   Result<std::int64_t> increment(DataType type, const TypedStep& step);
   std::int64_t add_member(BytesView member);
   std::int64_t put_field(const TypedStep& step);
@@ -128,11 +131,13 @@ class TypedEditor {
   /// The latest of that and of all data.
   HybridTime newest_stamp_;
   bool has_grown_ = false;
+  /// The data has expired by some clocks only, so it can only be replaced or deleted.
+  bool is_disputed_ = false;
 };
 
 /// REQUIRES: the object is of the kind crdt.
-/// Errors: condition_failed, wrong_type, not_an_integer, overflow, value_too_large. The object is
-/// unchanged then.
+/// Errors: condition_failed, wrong_type, not_an_integer, overflow, value_too_large;
+/// disputed_expiry_error(). The object is unchanged then.
 Result<StepResults> apply_operation(const TypedOperation& operation, const TypedWriter& writer,
                                     Object& object);
 

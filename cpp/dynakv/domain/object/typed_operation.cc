@@ -104,6 +104,12 @@ Error wrong_type_error(DataType held, DataType wanted) {
                                      "; delete it first, or use another key"};
 }
 
+Error disputed_expiry_error() {
+  return {ErrorCode::quorum_unavailable,
+          "the key has expired by the clocks of some nodes but not of others, and no majority "
+          "agrees on the time; nothing was applied; start the missing nodes or correct the clocks"};
+}
+
 Error operation_size_error() {
   return {ErrorCode::value_too_large,
           "an operation on one key can have 16 MiB, including its names and options; split it"};

@@ -134,6 +134,8 @@ Result<TypedOperation> decode_operation(BytesView bytes);
 Error typed_limit_error();
 /// The error for an operation beyond kOperationBytesMax.
 Error operation_size_error();
+/// The error for a write whose result would depend on which clock is right (WallTime::is_disputed).
+Error disputed_expiry_error();
 Error wrong_type_error(DataType held, DataType wanted);
 
 }  // namespace dynakv

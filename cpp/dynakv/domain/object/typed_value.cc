@@ -16,9 +16,6 @@ std::int64_t later_deadline(const std::optional<std::int64_t>& so_far, std::int6
   return *so_far == 0 || deadline_ms == 0 ? 0 : std::max(*so_far, deadline_ms);
 }
 
-/// Only a hostile timestamp can be the last one.
-constexpr HybridTime kEndOfTime{UINT64_MAX};
-
 Period period_until(std::int64_t deadline_ms, HybridTime set_at) {
   // A deadline in the past takes effect when it is set.
   const HybridTime after{std::min(set_at.packed, kEndOfTime.packed - 1) + 1};
@@ -26,17 +23,28 @@ Period period_until(std::int64_t deadline_ms, HybridTime set_at) {
           deadline_ms == 0 ? kEndOfTime : std::max(HybridTime::from_wall({deadline_ms}), after)};
 }
 
-HybridTime decode_since(BytesView content_type) {
-  ByteReader in(content_type);
-  const HybridTime since{in.fixed<std::uint64_t>()};
-  return in.finished() ? since : HybridTime{};
+void decode_deadline_times(EntryRow& deadline) {
+  ByteReader in(deadline.content_type);
+  if (deadline.content_type.size() == sizeof(std::uint64_t)) {
+    deadline.since = {in.fixed<std::uint64_t>()};
+  } else if (deadline.content_type.starts_with('\0')) {
+    in.fixed<std::uint8_t>();
+    const HybridTime origin = in.finished() ? kEndOfTime : HybridTime{in.fixed<std::uint64_t>()};
+    if (in.finished()) deadline.origin = origin;
+  }
 }
 
 }  // namespace
 
-Bytes encode_since(HybridTime since) {
+Bytes encode_deadline_times(const EntryRow& deadline) {
   Bytes encoded;
-  if (since != HybridTime{}) ByteWriter(encoded).fixed(since.packed);
+  ByteWriter out(encoded);
+  if (deadline.since != HybridTime{}) {
+    out.fixed(deadline.since.packed);
+  } else if (deadline.origin != HybridTime{}) {
+    out.fixed(std::uint8_t{0});
+    if (deadline.origin != kEndOfTime) out.fixed(deadline.origin.packed);
+  }
   return encoded;
 }
 
@@ -62,7 +70,7 @@ EntryTable::EntryTable(const Object& object) : is_strong_(object.kind() == Objec
                     payload.expires_at_ms, payload.write_id});
     EntryRow& added = rows.back();
     if (added.entry.kind == EntryKind::mark) marks.emplace(added.entry.run, rows.size() - 1);
-    if (added.entry.kind == EntryKind::deadline) added.since = decode_since(added.content_type);
+    if (added.entry.kind == EntryKind::deadline) decode_deadline_times(added);
   }
   find_periods();
   if (!periods.empty() && !canary(DomainCanary::deadline_takes_later_writes)) mark_lapsed();
@@ -99,7 +107,7 @@ void EntryTable::mark_lapsed() {
   std::uint32_t newest = 0;
   for (EntryRow& row : rows) {
     if (row.entry.kind == EntryKind::mark) continue;
-    const bool is_data = row.entry.type != DataType::none;
+    const bool is_data = row.stands_for_data();
     const HybridTime at = is_data ? row.written_at : row.since;
     if (at < periods.front().end) continue;
     const auto period = std::ranges::upper_bound(periods, at, {}, &Period::end);
@@ -217,12 +225,12 @@ void drop_unused_marks(Object& object) {
   object.edit(erased, {});
 }
 
-std::size_t drop_lapsed_entries(Object& object) {
-  std::vector<bool> lapsed;
-  lapsed.reserve(object.siblings().size());
-  for (const EntryRow& row : EntryTable(object).rows) lapsed.push_back(row.is_lapsed);
-  object.edit(lapsed, {});
-  return lapsed.size() - object.siblings().size();
+std::size_t drop_hidden_entries(Object& object) {
+  std::vector<bool> hidden;
+  hidden.reserve(object.siblings().size());
+  for (const EntryRow& row : EntryTable(object).rows) hidden.push_back(row.is_hidden());
+  object.edit(hidden, {});
+  return hidden.size() - object.siblings().size();
 }
 
 }  // namespace dynakv

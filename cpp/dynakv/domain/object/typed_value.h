@@ -17,6 +17,9 @@
 
 namespace dynakv {
 
+/// Only a hostile timestamp can be the last one.
+inline constexpr HybridTime kEndOfTime{UINT64_MAX};
+
 /// An entry with the metadata of its sibling.
 struct EntryRow {
   Entry entry;
@@ -34,8 +37,16 @@ struct EntryRow {
   std::uint32_t period = 0;
   /// Of a deadline: it does not extend a deadline that had passed by this time.
   HybridTime since;
+  /// Of a plain value's deadline: when the oldest of the values was written that it has replaced,
+  /// directly or not. It is kEndOfTime for a key's first value, and zero if it is unknown.
+  HybridTime origin;
 
   bool is_live() const { return !is_erased && !is_lapsed; }
+  bool is_stub() const { return entry.kind == EntryKind::stub; }
+  /// It is a value, member or subtotal, or a stub.
+  bool stands_for_data() const { return entry.type != DataType::none || is_stub(); }
+  /// No reader sees it, whatever its clock shows.
+  bool is_hidden() const { return is_lapsed || is_stub(); }
   /// The mark that removes this subtotal from its run.
   Entry reset_mark() const {
     return {.kind = EntryKind::mark, .run = entry.run, .seen = dot.counter, .total = entry.total};
@@ -75,8 +86,8 @@ struct Period {
   }
 };
 
-/// The content type of a deadline's sibling, which holds EntryRow::since.
-Bytes encode_since(HybridTime since);
+/// The content type of a deadline's sibling: `since:u64`, or else `0:u8 [origin:u64]`, or nothing.
+Bytes encode_deadline_times(const EntryRow& deadline);
 
 /// The decoded entries of one object.
 class EntryTable {
@@ -136,8 +147,8 @@ TypedValue read_typed(const Object&&, WallTime) = delete;
 /// Erases the marks that no reader uses: those without a subtotal, and those older than another of
 /// their run. REQUIRES: every replica holds exactly this object or nothing (Reaper).
 void drop_unused_marks(Object& object);
-/// Erases the entries that have lapsed, and returns their number. REQUIRES: the same, or the result
-/// is only for a reader.
-std::size_t drop_lapsed_entries(Object& object);
+/// Erases the stubs and the entries that have lapsed, and returns their number. REQUIRES: the same,
+/// or the result is only for a reader.
+std::size_t drop_hidden_entries(Object& object);
 
 }  // namespace dynakv

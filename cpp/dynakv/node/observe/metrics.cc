@@ -90,7 +90,7 @@ constexpr MetricRow kRows[] = {
      "Duration of a pass over this node's tombstones; it grows while reaping falls behind."},
     {"tombstones_reaped", "dynakv_tombstones_reaped_total", "Tombstones reaped."},
     {"expired_values_dropped", "dynakv_expired_values_dropped_total",
-     "Expired values that this node replaced by a tombstone, or dropped beside a live sibling."},
+     "Expired values that this node freed without a reap round, in replicas and in hints."},
     {"contexts_shortened", "dynakv_contexts_shortened_total",
      "Contexts from which obsolete actors were removed."},
     // Identity.

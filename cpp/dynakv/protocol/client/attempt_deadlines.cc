@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/membership/health_messages.h"
 #include "dynakv/protocol/messages/membership/hello_messages.h"
@@ -19,8 +20,12 @@ constexpr int kAttemptMargin = 4;
 constexpr int kExpiredAttemptFactor = 10;
 /// The base time covers this many bytes.
 constexpr std::size_t kUnmeasuredBytesMax = 16U << 10;
-/// Assumed until it is measured. With the margin, it allows for a link of 130 KB/s.
-constexpr Duration kUnmeasuredTimePerKib = milliseconds(2);
+/// The most that is allowed until a write has measured the link: enough for 130 KB/s.
+constexpr Duration kUnmeasuredTimePerKib = milliseconds(8);
+/// A measurement holds for a queue of up to this many times its size.
+constexpr std::uint32_t kExtrapolationMax = 16;
+/// A write that is acknowledged sooner shows the latency of the link rather than its rate.
+constexpr Duration kMeasuredTimeMin = milliseconds(50);
 /// Assumed between nodes until it is measured: 100 MB/s.
 constexpr Duration kLocalTimePerKib = microseconds(10);
 
@@ -29,7 +34,7 @@ constexpr Duration kLocalTimePerKib = microseconds(10);
 void AttemptDeadlines::handle_peer_up(const Hello& hello) { nodes_[hello.sender] = {}; }
 
 void AttemptDeadlines::set_local(const NodeId& node) {
-  nodes_[node] = {.time_per_kib = kLocalTimePerKib, .is_local = true};
+  nodes_[node] = {.time_per_kib = kLocalTimePerKib, .is_measured_by_write = true, .is_local = true};
 }
 
 void AttemptDeadlines::handle_peer_down(const NodeId& node) {
@@ -58,7 +63,10 @@ void AttemptDeadlines::prepare(Now now, PendingOperation& pending, std::size_t q
       bytes > kUnmeasuredBytesMax ? static_cast<std::uint32_t>(bytes >> 10) : 0;
   // Such an attempt gets a distant deadline, so the node must first show that it is alive. Any
   // answer since the write's first probe counts, because each may send the write to another node.
-  const bool is_unmeasured = pending.attempt.queued_kib != 0 && !node->time_per_kib;
+  const std::uint32_t kib = pending.attempt.queued_kib;
+  const Duration transfer = transfer_time(*node, kib, left / 2 - small_time);
+  const bool is_unmeasured = kib > node->measured_kib * kExtrapolationMax && !node->is_local &&
+                             (!node->time_per_kib || transfer > small_time);
   const bool is_alive = pending.answered_by == pending.attempt.target ||
                         (node->read_at && *node->read_at >= pending.first_probe_at);
   pending.attempt.asks_clock = !node->read_at ||
@@ -69,13 +77,50 @@ void AttemptDeadlines::prepare(Now now, PendingOperation& pending, std::size_t q
     return;
   }
   refresh_clock(now.steady, pending.attempt.target, *node, out);
-  const Duration transfer =
-      node->time_per_kib.value_or(kUnmeasuredTimePerKib) * pending.attempt.queued_kib;
-  Duration time = small_time + transfer * kAttemptMargin;
+  Duration time = small_time + transfer;
   if (pending.answered_by == pending.attempt.target) {
     time = std::max(time, pending.answered_in * kExpiredAttemptFactor);
   }
   pending.attempt.deadline = std::min(now.steady + time, pending.deadline);
+}
+
+Duration AttemptDeadlines::transfer_time(const Node& node, std::uint32_t queued_kib,
+                                         Duration spare) {
+  const Duration unmeasured = kUnmeasuredTimePerKib * queued_kib;
+  if (!node.time_per_kib) return unmeasured;
+  const Duration expected = *node.time_per_kib * queued_kib;
+  const Duration time =
+      std::clamp(spare, expected * (kAttemptMargin / 2), expected * kAttemptMargin);
+  return node.is_measured_by_write ? time : std::min(time, unmeasured);
+}
+
+void AttemptDeadlines::send_probe(Instant now, PendingOperation& pending, Outbox& out) {
+  ClientAttempt& attempt = pending.attempt;
+  std::size_t padding = 0;
+  Node* node = nodes_.find(attempt.target);
+  if (node != nullptr && !pending.is_strong && !canary(Canary::link_is_not_probed)) {
+    // Also a probe that only asks for the clock may be one of thousands, whose writes will queue.
+    padding = std::get<WriteOperation>(pending.what).value.size() / kExtrapolationMax;
+    if (attempt.queued_kib <= node->measured_kib * kExtrapolationMax) {
+      padding = std::min(padding, kProbePaddingBytes / 2);
+    }
+    node->probe_bytes += padding;
+    attempt.probed_kib = static_cast<std::uint32_t>(node->probe_bytes >> 10);
+  }
+  for (; padding > kProbePaddingBytes; padding -= kProbePaddingBytes) {
+    out.send(attempt.target, RequestId{}, NodeHealth::make_probe(now, kProbePaddingBytes));
+  }
+  out.send(attempt.target, attempt.request, NodeHealth::make_probe(now, padding));
+}
+
+void AttemptDeadlines::note_probed(Instant now, const PendingOperation& pending) {
+  const ClientAttempt& attempt = pending.attempt;
+  Node* node = nodes_.find(attempt.target);
+  if (node == nullptr) return;
+  node->probe_bytes = 0;
+  if (attempt.probed_kib <= node->measured_kib) return;
+  node->time_per_kib = (now - attempt.sent_at) / attempt.probed_kib;
+  node->measured_kib = attempt.probed_kib;
 }
 
 void AttemptDeadlines::prepare_strong(Instant now, PendingOperation& pending) {
@@ -103,16 +148,21 @@ void AttemptDeadlines::note_clock(Instant now, const NodeId& node, const ClockRe
 void AttemptDeadlines::note_report(Instant now, const NodeId& node, const HealthReport& report) {
   Node* known = nodes_.find(node);
   const Instant sent_at = Instant{} + report.sent_at;
-  if (known == nullptr || !report.padding.empty() || sent_at > now || sent_at < Instant{}) return;
+  const bool is_full = report.padding.size() == kProbePaddingBytes;
+  if (known == nullptr || is_full || sent_at > now || sent_at < Instant{}) return;
   note_clock(now, node, report.clock);
   // Round trips vary, and one fast sample must not shorten the deadlines much.
   known->round_trip = std::max(now - sent_at, std::min(known->round_trip / 2, write_time_));
 }
 
 void AttemptDeadlines::note_transfer(Instant now, const PendingOperation& pending) {
-  if (Node* node = nodes_.find(pending.attempt.target)) {
-    node->time_per_kib = (now - pending.attempt.sent_at) / pending.attempt.queued_kib;
-  }
+  Node* node = nodes_.find(pending.attempt.target);
+  const Duration took = now - pending.attempt.sent_at;
+  const std::uint32_t kib = pending.attempt.queued_kib;
+  if (node == nullptr || (kib < node->measured_kib && took < kMeasuredTimeMin)) return;
+  node->time_per_kib = took / kib;
+  node->measured_kib = kib;
+  node->is_measured_by_write = true;
 }
 
 }  // namespace dynakv

@@ -4,6 +4,9 @@
 // A deadline that is too short wastes the attempt, so it allows for the node's round trip, for
 // the bytes that are queued for it, and for the duration of recent writes. A short deadline also
 // needs a recent reading of the clock.
+//
+// A deadline that takes the whole timeout leaves no time to move. So before a write joins a queue
+// that is far longer than any measured one, a probe with a sixteenth of its size measures the link.
 #pragma once
 
 #include <cstddef>
@@ -29,6 +32,10 @@ class AttemptDeadlines {
   /// Sets `may_move`, `deadline` and `asks_clock` of the new attempt.
   /// `queued_bytes` are the values in flight to that node. REQUIRES: it is a write, and not strong.
   void prepare(Now now, PendingOperation& pending, std::size_t queued_bytes, Outbox& out);
+  /// Sends the attempt's probe. REQUIRES: it has `asks_clock`.
+  void send_probe(Instant now, PendingOperation& pending, Outbox& out);
+  /// The answer to that probe has come.
+  void note_probed(Instant now, const PendingOperation& pending);
   /// A large strong write asks for a missing clock reading first, or it would be sent twice.
   void prepare_strong(Instant now, PendingOperation& pending);
   void note_clock(Instant now, const NodeId& node, const ClockReading& clock);
@@ -47,11 +54,17 @@ class AttemptDeadlines {
     std::optional<Instant> read_at;
     Instant refresh_at;
     Duration round_trip;
-    /// As measured by the last write with a long queue or a large value.
+    /// As measured by a probe, or by a write with a long queue or a large value.
     std::optional<Duration> time_per_kib;
+    std::uint32_t measured_kib = 0;
+    bool is_measured_by_write = false;
+    /// The padding that was sent since the last answer to a probe.
+    std::size_t probe_bytes = 0;
     bool is_local = false;
   };
 
+  /// The time for the transfer of the attempt, when `spare` would leave time for a second one.
+  static Duration transfer_time(const Node& node, std::uint32_t queued_kib, Duration spare);
   void refresh_clock(Instant now, const NodeId& id, Node& node, Outbox& out) const;
   void note_transfer(Instant now, const PendingOperation& pending);
 

@@ -8,6 +8,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/domain/object/merkle_tree.h"
 #include "dynakv/domain/strong/ticket.h"
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/client/item_range_messages.h"
@@ -392,7 +393,7 @@ void ClientSession::send_request(Now now, PendingOperation& pending, const NodeI
              !(pending.is_strong && StrongRequests::may_wait(pending))) {
     prepare_write(now, pending, last_layout, out);
   }
-  if (sent.asks_clock) return out.send(target, sent.request, NodeHealth::make_probe(now.steady));
+  if (sent.asks_clock) return attempts_.send_probe(now.steady, pending, out);
   if (pending.is_strong && !is_get) {
     return out.send(target, sent.request,
                     strong_.make_request(now.steady, view_, attempts_.clocks(), pending));
@@ -552,6 +553,7 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
     handle_expired(now, *pending, *clock, out);
   } else if (const auto* report = get_if<HealthReport>(&body);
              report != nullptr && pending->attempt.asks_clock) {
+    attempts_.note_probed(now.steady, *pending);
     handle_expired(now, *pending, report->clock, out);
   } else if (auto* status = get_if<StatusReply>(&body);
              status != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
@@ -655,6 +657,15 @@ void ClientSession::handle_expired(Now now, PendingOperation& pending, const Clo
 
 void ClientSession::handle_failure(Now now, PendingOperation& pending, ErrorReply error,
                                    Outbox& out) {
+  if (const auto* put = std::get_if<WriteOperation>(&pending.what);
+      put != nullptr && error.losing_dot.counter != 0) {
+    if (put->precondition != Precondition::if_absent || canary(Canary::loser_keeps_value)) {
+      return finish(pending, std::move(error), out);
+    }
+    sessions_.note_failed(pending);
+    pending.withdraw_value(std::move(error), write_of(random_.next()));
+    return attempt(now, pending, out);
+  }
   // One of the two is behind: the answer shows which, also to operations that come later.
   const bool is_of_layout = error.error.code == ErrorCode::stale_layout;
   if (is_of_layout) layouts_.request_from(now, pending.attempt.target, out);

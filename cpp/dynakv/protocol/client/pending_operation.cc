@@ -244,6 +244,23 @@ bool PendingOperation::try_next_round(const WriteReply& reply) {
   return true;
 }
 
+void PendingOperation::withdraw_value(ErrorReply error, std::uint64_t new_write_id) {
+  auto& put = std::get<WriteOperation>(what);
+  WriteOperation remove{.bucket = std::move(put.bucket),
+                        .key = std::move(put.key),
+                        .kind = WriteKind::remove,
+                        .has_context = true,
+                        .context_scope = scope,
+                        .options = {.quorum = put.options.quorum, .mode = put.options.mode}};
+  remove.context.add_isolated(error.losing_dot);
+  put = std::move(remove);
+  loss = std::make_unique<ErrorReply>(std::move(error));
+  write_id = new_write_id;
+  maybe_applied = false;
+  previous = {};
+  attempt_count = overloaded_count = 0;
+}
+
 void PendingOperation::excuse_attempt() { attempt_count = std::max(attempt_count - 1, 0); }
 
 void PendingOperation::count_doubtful_attempt() {
@@ -298,6 +315,7 @@ ErrorReply PendingOperation::deadline_error(const std::vector<NodeId>* awaited_o
 }
 
 void PendingOperation::conclude(Reply::Outcome& outcome) {
+  if (loss) outcome = std::move(*loss);
   prior_read.conclude(what, outcome);
   auto* error = get_if<ErrorReply>(&outcome);
   if (error != nullptr && doubts_absence && error_is_retryable(error->error.code)) {

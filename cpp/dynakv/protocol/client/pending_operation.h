@@ -40,6 +40,8 @@ struct ClientAttempt {
   StoredAttempt stored;
   /// Its value and those queued before it; zero if they are small.
   std::uint32_t queued_kib = 0;
+  /// Of a probe: its padding and that of the probes before it.
+  std::uint32_t probed_kib = 0;
   /// See RequestHead::may_move and GetRequest::accepts_one_owner.
   bool may_move = false;
   bool accepts_one_owner = false;
@@ -112,6 +114,8 @@ struct PendingOperation {
   std::uint64_t write_id = 0;
   /// What was stored by the last attempt that may have been applied.
   StoredAttempt previous;
+  /// The error of an `if_absent` put that has lost. The present step removes its value.
+  std::unique_ptr<ErrorReply> loss;
   Instant first_probe_at = Instant::far_future();
   /// The last node that answered with its clock, and how long the expired attempt took there.
   NodeId answered_by;
@@ -134,7 +138,7 @@ struct PendingOperation {
   }
   /// The operation is a write that may be applied although it has no reply.
   bool is_in_doubt() const {
-    if (prior_read.has_finished_round()) return true;
+    if (prior_read.has_finished_round() || loss) return true;
     return changes_data() && (maybe_applied || (awaited == Awaited::answer && !attempt.asks_clock));
   }
   /// Applying it twice leaves the same data as applying it once. REQUIRES: it is a write.
@@ -176,6 +180,10 @@ struct PendingOperation {
   std::optional<Instant> end_prior_read(const ReadThenWrite::Found& found);
   /// See ReadThenWrite::try_next_round().
   bool try_next_round(const WriteReply& reply);
+
+  /// Makes the operation remove the value that has lost, and then fail with this error. Only the
+  /// client can do so, because no other attempt will follow that could win. REQUIRES: it is a put.
+  void withdraw_value(ErrorReply error, std::uint64_t new_write_id);
 
   /// The last attempt does not count, because it is repeated although no node is at fault.
   void excuse_attempt();

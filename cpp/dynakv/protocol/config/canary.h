@@ -99,6 +99,13 @@ namespace dynakv {
   X(waiting_counts_as_load,     "I46: requests that wait for peers lower the concurrency limit")  \
   X(needed_hint_is_refused,     "I47: a hint that the quorum needs is refused for its age")       \
   X(one_reap_round_at_a_time,   "I47: the distance between members bounds the rate of reaping")   \
+  X(slow_disk_leads_rounds,     "I47: an owner with a slow disk bounds the rate of reaping")      \
+  X(expired_entries_stay,       "I49: a crdt bucket keeps expired values while a member is down") \
+  X(expired_hints_stay,         "I49: hints keep their expired values")                           \
+  X(unequal_copies_stay,        "I49: expired copies that differ are never reaped")               \
+  X(link_is_not_probed,         "I42: a write with a long queue before it cannot move")           \
+  X(fallback_counts_as_owner,   "I48: a conditional write succeeds without a majority of owners") \
+  X(loser_keeps_value,          "I48: the loser of if_absent leaves its value as a sibling")      \
   X(recovery_from_one_copy,     "B31: a recovery ends after the first copy that was merged")
 // clang-format on
 

@@ -108,7 +108,7 @@ struct PastCheckOptions {
 
 /// Hints that a node keeps for others (HintTable), and how they come home (HintedHandoff).
 struct HintOptions {
-  /// Bytes. Beyond this it accepts only hints that a quorum needs, while its disk has ample room
+  /// Bytes. Beyond this it accepts only hints that a quorum needs, while its disk has headroom
   /// (B25, I23), and leaves the rest to anti-entropy.
   std::size_t bytes_max = std::size_t{1} << 30;
   /// Age of an owner's oldest hint beyond which the same holds for that owner. Counted from the
@@ -129,6 +129,8 @@ struct HintOptions {
   /// Refused hints of one owner that each have a pause of their own. A pass over the hints reads
   /// them too, which may be large; more than this are tried again with each pass.
   std::size_t refused_count_max = 256;
+  /// Hints that one step searches for expired values (HintSweeper).
+  std::size_t sweep_count = 128;
 };
 
 /// How an amnesic node gets its data back (Recovery).
@@ -266,12 +268,11 @@ struct HandoverOptions {
   /// Places where copies lie that are looked at in one step, and the pause between such steps.
   std::size_t scan_count = 64;
   Duration pause = milliseconds(3);
-  /// Copies that the owners hold, and that are erased in one step while clients use the node, and
-  /// the pause then: some 5,000 a second. Requests wait for such a step and its sync, so few larger
-  /// ones disturb them less than many small ones.
-  std::size_t erase_count = 128;
-  Duration busy_pause = milliseconds(25);
-  std::size_t idle_erase_count = 256;
+  /// Copies that the owners are asked for in one page, and that are erased in one step; and the
+  /// pause between steps while clients use the node. Requests wait for such a step and its sync, so
+  /// few larger ones disturb them less than many small ones.
+  std::size_t erase_count = 512;
+  Duration busy_pause = milliseconds(8);
   /// How long the owners may take for one copy.
   Duration patience = seconds(5);
   /// Pause before it looks again for what too few owners took; it doubles up to its bound.

@@ -19,6 +19,7 @@ namespace dynakv {
   X(delete_of_unwritten_key,      "a delete came to an owner that held nothing of the key")       \
   X(context_with_gap,             "a reply's context had dots beside its vector")                 \
   X(condition_failed,             "a precondition did not hold")                                  \
+  X(condition_met_rival,          "a conditional write was stored beside a rival, and did not win") \
   X(expired_value_dropped,        "an owner dropped an expired value without a reap round")       \
   X(disk_full_refused,            "a put was refused because the disk was full")                  \
   X(write_refused_early,          "a write was refused because W owners were not up")             \
@@ -118,6 +119,7 @@ namespace dynakv {
   X(votes_forgotten,              "a node that forgot its votes proposed to be sure again")       \
   X(early_request_waited,         "a request of a later layout waited until its receiver had it") \
   X(reads_switched_owners,        "slots had moved, and reads went over to their new owners")     \
+  X(moved_page_was_held,          "a former owner erased a page of objects that the owners held") \
   X(moved_slot_was_held,          "the owners of a moved slot held all that was left of it")      \
   X(moved_copy_was_needed,        "a copy left over from a move held what an owner lacked")       \
   X(hint_lost_its_owner,          "a hint was kept for a node that did not own its key any more") \

@@ -161,6 +161,7 @@ Result<std::int64_t> KeyTable::apply(BytesView key, const TypedStep& step) {
   if (step.kind == StepKind::expect_entries) {
     return fail(ErrorCode::invalid_argument, "the operation has a step that needs a crdt bucket");
   }
+  if (wall().is_disputed(expires_at_ms(key))) return fail(disputed_expiry_error());
   const DataType held = type(key);
   const DataType wanted = traits_of(step.kind).type;
   if (wanted == DataType::none) return held != DataType::none ? set_expiry(key, step) : 0;
@@ -181,7 +182,10 @@ Result<std::int64_t> KeyTable::apply_to_scalar(BytesView key, const TypedStep& s
 
 std::int64_t KeyTable::set_expiry(BytesView key, const TypedStep& step) {
   const std::int64_t now_ms = wall().milliseconds;
-  const std::int64_t deadline_ms = step.number + (step.kind == StepKind::expire_in ? now_ms : 0);
+  std::int64_t deadline_ms = step.number;
+  if (step.kind == StepKind::expire_in) {
+    deadline_ms = step.number == 0 ? now_ms : wall().deadline_after(step.number);
+  }
   Open& opened = open(key);
   if (deadline_ms != 0 && deadline_ms <= now_ms) {
     store(key, Object(ObjectKind::crdt));

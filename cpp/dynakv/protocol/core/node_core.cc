@@ -92,6 +92,13 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
     reaper.answer(now, *question, keys_in_flight(), out);
   }
   summaries.advance(now);
+  const std::pair latest(view.contact_change_count(), view.version());
+  if (std::exchange(followed_contacts, latest) != latest) {
+    releases.review();
+    expiry.note_contact_change(now);
+  }
+  const bool makes_stubs = reaper.is_blocked() && expiry.allows_stubs();
+  objects.set_stub_rule(makes_stubs ? expiry.own_rule(now) : FreeingRule{});
   follow_request(now, out);
 }
 
@@ -475,6 +482,7 @@ bool NodeCore::end_step() {
   p.voter.end_step();
   p.actors.end_step();
   p.operations.end_step();
+  if (p.objects.has_stored_stubs() || p.hints.has_stored_stubs()) p.identity.raise_format();
   p.store.end_step();
   // Summaries describe the objects of their own batch, so they may be lost with them.
   const bool is_redoable =

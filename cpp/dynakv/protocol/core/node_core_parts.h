@@ -206,6 +206,10 @@ struct NodeCore::Parts {
   HealthMonitor& monitor =
       add<HealthMonitor>(HealthMonitor::Dependencies{identity, view, health, store, syncs, links});
   ClockKeeper& clock = add<ClockKeeper>(identity, view, store);
+  MemberReleases releases{identity, view, store};
+  ExpiryRule expiry{{view, clock, releases, store, options.protocol.reaping}};
+  /// ClusterView's count of changes and its layout, as the two above last saw them.
+  std::optional<std::pair<std::uint64_t, LayoutVersion>> followed_contacts;
   PastCheck& past =
       add<PastCheck>(identity, EventSources{actors, hints}, view, options.protocol.past_check);
   Rejoin& rejoin = add<Rejoin>(options, identity, view, formation);
@@ -283,6 +287,7 @@ struct NodeCore::Parts {
       .fence = fence,
       .options = options.protocol.hints,
       .windows = windows,
+      .expiry = expiry,
   });
   RecoverySource& recovery_source = add<RecoverySource>(RecoverySource::Needs{
       .identity = identity,
@@ -341,6 +346,7 @@ struct NodeCore::Parts {
       .fence = fence,
       .leftovers = leftovers,
       .clocks = clock,
+      .expiry = expiry,
       .accepts_backup = options.accept_backup,
       .options = options.protocol.reaping,
       .partitions = partitions,

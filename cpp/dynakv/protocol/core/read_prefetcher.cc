@@ -8,6 +8,7 @@
 #include "dynakv/protocol/messages/client/get_request.h"
 #include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/messages/replication/replica_messages.h"
+#include "dynakv/protocol/repair/held_objects.h"
 #include "dynakv/protocol/repair/recovery_source.h"
 #include "dynakv/protocol/requests/reads/pending_read.h"
 #include "dynakv/protocol/requests/scans/range_replica.h"
@@ -113,6 +114,8 @@ std::optional<ReadAhead> ReadPrefetcher::reads_of(Now now, const NodeId& from,
   const auto* request = get_if<RecoveryRequest>(&message.body);
   if (request != nullptr) return recovery_.reads_of(now, from, *request);
   if (const auto* page = get_if<PartitionPageRequest>(&message.body)) return pages_.reads_of(*page);
+  const auto* handover = get_if<HandoverRequest>(&message.body);
+  if (handover != nullptr && !handover->objects.empty()) return reads_for_held(handover->objects);
   const auto* status = get_if<StatusRequest>(&message.body);
   if (status != nullptr && !status->wants_report && status->key.empty() &&
       !status->bucket.empty()) {

@@ -14,11 +14,13 @@ namespace dynakv {
 namespace {
 
 constexpr std::uint8_t kIdentityFormat = 4;
+/// The same record, in a directory that holds data which release 0.5.0 cannot read.
+constexpr std::uint8_t kIdentityFormatRaised = 5;
 /// The format before votes.
 constexpr std::uint8_t kIdentityFormatOldest = 3;
 
 bool is_known_format(std::uint8_t format) {
-  return format >= kIdentityFormatOldest && format <= kIdentityFormat;
+  return format >= kIdentityFormatOldest && format <= kIdentityFormatRaised;
 }
 
 Bytes encode_progress(const Progress& progress) {
@@ -119,7 +121,8 @@ Status Identity::load(const std::string& name, BytesView record) {
   directory_.high = in.fixed<std::uint64_t>();
   directory_.low = in.fixed<std::uint64_t>();
   forgotten_until_ = in.fixed<std::uint64_t>();
-  if (format == kIdentityFormat) {
+  is_format_raised_ = format == kIdentityFormatRaised;
+  if (format >= kIdentityFormat) {
     votes_since_ = in.fixed<std::uint64_t>();
   } else if (forgotten_until_ > 0) {
     votes_since_ = forgotten_until_ + 1;
@@ -153,7 +156,7 @@ void Identity::remember_run(const Progress& end) {
 void Identity::save() {
   Bytes record;
   ByteWriter out(record);
-  out.fixed(kIdentityFormat);
+  out.fixed(is_format_raised_ ? kIdentityFormatRaised : kIdentityFormat);
   out.fixed(id_.high);
   out.fixed(id_.low);
   out.string(name_);

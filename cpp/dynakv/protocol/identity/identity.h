@@ -66,6 +66,11 @@ class Identity {
   /// Notes a clean stop in the pending batch.
   void stop();
 
+  /// Makes the previous release refuse this directory, from the pending batch on.
+  void raise_format() {
+    if (!std::exchange(is_format_raised_, true)) save();
+  }
+
   /// True when a peer has seen this node at a step that the node itself does not remember. The
   /// answer is given once for each such memory: it is taken into the node's own.
   bool was_rolled_back(const std::vector<Progress>& seen_by_peer);
@@ -175,6 +180,7 @@ class Identity {
   bool stopped_cleanly_ = false;
   Unsynced unsynced_ = Unsynced::nothing;
   bool is_new_ = false;
+  bool is_format_raised_ = false;
   bool amnesia_is_of_this_run_ = false;
   bool is_past_checked_ = false;
   bool is_past_proven_ = false;

@@ -63,7 +63,8 @@ void Outbox::send_write(std::span<const NodeId> to, RequestId id, ReplicaPut&& p
       if (!std::ranges::is_permutation(batch.to, to)) continue;
       // An older batch would put this write ahead of earlier ones.
       if (!fits_batch(batch.message.body, put, std::min(batch_size_max, kMultiPutMax))) break;
-      const std::size_t size = kItemOverhead + put.envelope.key.size() + put.object.size();
+      const std::size_t size =
+          kItemOverhead + put.envelope.key.size() + put.object.size() + put.premise.size();
       if (*at < counted_) bytes_ += size;
       return add_to_batch(batch.message, id, std::move(put));
     }

@@ -154,8 +154,8 @@ void NodeHealth::note_report(Instant now, const NodeId& node, const HealthReport
       delay = delay - kDelayPerRequest * report.request_count;
     }
     judge_delay(now, node, record, delay);
-  } else if (!report.padding.empty() && record.prompt_count >= record.probation &&
-             sick_.erase(node) != 0) {
+  } else if (report.padding.size() == kProbePaddingBytes &&
+             record.prompt_count >= record.probation && sick_.erase(node) != 0) {
     sometimes(Sometimes::sick_node_recovered);
     record.recovered_at = now;
   }
@@ -312,8 +312,9 @@ void NodeHealth::probe_references(Instant now, const NodeId& suspect, RequestId 
   if (!all_asked_at_ && std::ranges::any_of(records_, is_asked)) all_asked_at_ = now;
 }
 
-Body NodeHealth::make_probe(Instant now) {
-  return StatusRequest{.is_probe = true, .probe = {now - Instant{}}};
+Body NodeHealth::make_probe(Instant now, std::size_t padding_bytes) {
+  return StatusRequest{.is_probe = true,
+                       .probe = {now - Instant{}, {}, Bytes(padding_bytes, '\0')}};
 }
 
 Body NodeHealth::begin_probe(Instant now, const NodeId& node, const NodeId& suspect) {

@@ -55,7 +55,7 @@ class NodeHealth {
   /// Probes a few healthy nodes, and asks them to probe `suspect`.
   void probe_references(Instant now, const NodeId& suspect, RequestId id, Outbox& out);
   /// A probe that its sender tracks as a request of its own.
-  static Body make_probe(Instant now);
+  static Body make_probe(Instant now, std::size_t padding_bytes = 0);
   /// Some connected node is doubted or sick, so advance() is due after interval().
   bool is_active() const { return is_active_; }
   Duration interval() const;

@@ -61,6 +61,11 @@ void serialize_time(Archive& ar, std::int64_t& time_ms) {
   if (has_version(ar, kClusterTimeSince)) ar(time_ms);
 }
 
+template <class Archive>
+void serialize_premise(Archive& ar, Bytes& premise) {
+  if (has_version(ar, kPremiseSince)) ar(bounded(premise, kClientMessageBytesMax));
+}
+
 using WireCounter = std::pair<Bytes, std::uint64_t>;
 
 template <class Archive>
@@ -221,6 +226,7 @@ void serialize(Archive& ar, ErrorReply& v) {
   ar(v.error, v.in_doubt, v.required, v.received, v.acked, v.node_errors,
      bounded(v.object, kMessageBytesMax), v.alive, v.explain, v.is_decided);
   serialize_time(ar, v.time_ms);
+  if (has_version(ar, kPremiseSince)) ar(v.losing_dot);
 }
 template <class Archive>
 void serialize(Archive& ar, LayoutStamp& v) {
@@ -241,6 +247,7 @@ void serialize(Archive& ar, ReplicaGetReply& v) {
 template <class Archive>
 void serialize(Archive& ar, ReplicaPut& v) {
   ar(v.envelope, bounded(v.object, kMessageBytesMax), v.actor, v.progress);
+  serialize_premise(ar, v.premise);
 }
 template <class Archive>
 void serialize(Archive& ar, RelayedPut& v) {
@@ -258,6 +265,7 @@ void serialize(Archive& ar, HintGet& v) {
 template <class Archive>
 void serialize(Archive& ar, ReplicaPutReply& v) {
   ar(v.highest_counter, v.progress);
+  if (has_version(ar, kPremiseSince)) ar(v.rivalry);
 }
 template <class Archive>
 void serialize(Archive& ar, ObjectCursor& v) {
@@ -405,6 +413,7 @@ template <class Archive>
 void serialize(Archive& ar, BatchedPut& v) {
   ar(v.id, v.actor, bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kKeyBytesMax),
      bounded(v.object, kMessageBytesMax));
+  serialize_premise(ar, v.premise);
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaMultiPut& v) {
@@ -413,6 +422,7 @@ void serialize(Archive& ar, ReplicaMultiPut& v) {
 template <class Archive>
 void serialize(Archive& ar, BatchedAck& v) {
   ar(v.id, v.highest_counter);
+  if (has_version(ar, kPremiseSince)) ar(v.rivalry);
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaMultiPutReply& v) {
@@ -422,6 +432,7 @@ template <class Archive>
 void serialize(Archive& ar, ReapItem& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.key, kStoredKeyBytesMax), v.object, v.context,
      v.lives_on);
+  if (has_version(ar, kStubsSince)) ar(v.expired_by_ms);
 }
 template <class Archive>
 void serialize(Archive& ar, ReapRequest& v) {
@@ -475,8 +486,13 @@ void serialize(Archive& ar, SlotCopies& v) {
   ar(v.slot, v.n, v.digest);
 }
 template <class Archive>
+void serialize(Archive& ar, ObjectVersion& v) {
+  ar(bounded(v.store_key, kPlaceBytesMax), v.digest, v.kind, v.context, v.written_at.packed);
+}
+template <class Archive>
 void serialize(Archive& ar, HandoverRequest& v) {
   ar(v.layout, v.copies);
+  if (has_version(ar, kHeldObjectsSince)) ar(v.objects);
 }
 template <class Archive>
 void serialize(Archive& ar, HandoverReply& v) {

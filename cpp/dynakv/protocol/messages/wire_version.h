@@ -16,5 +16,11 @@ inline constexpr const char* kOldestRelease = "0.5.0";
 inline constexpr std::uint8_t kHandshakeFrameVersion = 2;
 /// Replies to clients state the cluster's time.
 inline constexpr std::uint8_t kClusterTimeSince = 14;
+/// Objects may hold stubs (domain/object/expired_values.h), which reap rounds can make.
+inline constexpr std::uint8_t kStubsSince = 14;
+/// Owners report the rivals of a conditional write (domain/object/premise.h).
+inline constexpr std::uint8_t kPremiseSince = 14;
+/// A former owner asks for pages of objects.
+inline constexpr std::uint8_t kHeldObjectsSince = 14;
 
 }  // namespace dynakv

@@ -19,7 +19,9 @@ constexpr TimerId kHandoverTimer{TimerKind::handover, 0};
 /// Of one scan of hints or copies.
 constexpr std::size_t kHandoverScanBytes = 256u << 10;
 /// Items that the owners hold are erased in larger steps than copies, since they are adjacent.
-constexpr std::size_t kHeldItemsPerCopy = 8;
+constexpr std::size_t kHeldItemsPerCopy = 2;
+/// Of the objects that are read for one page, or erased in one step.
+constexpr std::size_t kHandoverPageBytes = 2u << 20;
 
 }  // namespace
 
@@ -60,6 +62,8 @@ void Handover::begin_pass(Now now, Duration pause, Outbox& out) {
   next_.clear();
   owners_left_.clear();
   slots_.begin(n_min_);
+  pages_.clear();
+  asks_pages_ = true;
   items_.forget();
   for (const auto& [owner, totals] : hints_.totals()) owners_left_.push_back(owner);
   out.set_timer(kHandoverTimer, now.steady + pause);
@@ -67,6 +71,7 @@ void Handover::begin_pass(Now now, Duration pause, Outbox& out) {
 
 bool Handover::may_go_on() const {
   if (owners_left_.empty() && !slots_.is_done()) return !slots_.is_waiting();
+  if (owners_left_.empty() && asks_pages_) return !pages_.is_waiting();
   return transfers_.empty() || (has_room() && !is_at_end());
 }
 
@@ -90,8 +95,10 @@ void Handover::handle_timer(Now now, TimerId, Outbox& out) {
   if (!owners_left_.empty()) {
     take_in_hints(now);
   } else if (!slots_.is_done()) {
-    forget_held(now);
+    forget_held();
     if (slots_.found().empty()) slots_.ask(now, ids_, out);
+  } else if (asks_pages_) {
+    turn_page(now, out);
   } else {
     look(now, out);
   }
@@ -123,10 +130,9 @@ void Handover::take_in_hints(Now now) {
   if (page->is_last) owners_left_.pop_back();
 }
 
-void Handover::forget_held(Now now) {
+void Handover::forget_held() {
   std::deque<SlotCopies>& found = slots_.found();
-  const bool is_busy = foreground_.is_busy(now.steady);
-  const std::size_t count_max = is_busy ? options_.erase_count : options_.idle_erase_count;
+  const std::size_t count_max = options_.erase_count;
   for (std::size_t left = count_max; !found.empty() && left > 0;) {
     left -= std::min(left, forget_some(found.front(), left));
     if (next_.empty()) found.pop_front();
@@ -192,14 +198,54 @@ bool Handover::find_foreign() {
   return !owns(at, n_min_);
 }
 
+void Handover::turn_page(Now now, Outbox& out) {
+  if (pages_.is_waiting() && now.steady - pages_.asked_at() < options_.patience) return;
+  for (const ObjectVersion& held : pages_.take_held()) {
+    const auto own = store_.get(Space::objects, held.store_key).value_or(std::nullopt);
+    if (!own || digest_of_object(*own) != held.digest) continue;
+    const ObjectKeyParts parts = parse_object_key(held.store_key).value();
+    // The actor vouches for every event that it ever made in the slot.
+    actors_.retire(parts.slot);
+    objects_.erase({parts.bucket, parts.key}, *own);
+    ++given_count_;
+  }
+  if (slot_of_place(next_) >= kSlotCount) {
+    asks_pages_ = false;
+    return next_.clear();
+  }
+  ScanLimit left{options_.erase_count, kHandoverPageBytes};
+  for (std::size_t i = 0; i < options_.erase_count && !left.is_reached(); ++i) {
+    if (!find_foreign()) {
+      if (slot_of_place(next_) >= kSlotCount) break;
+      continue;
+    }
+    const std::uint32_t slot = slot_of_place(next_);
+    auto page = scan_round_damage(store_, {.first = next_, .slot_end = slot + 1}, left);
+    if (!page) break;
+    note_damage(*page);
+    for (const auto& record : page->records) {
+      left.take(record);
+      const auto parts = parse_object_key(record.first);
+      if (!parts || owns(slot, view_.layout().copies_of(parts->bucket))) continue;
+      // HeldItems proves a whole partition at once.
+      if (is_item_keyspace(parts->bucket) && view_.strong_properties_of(parts->bucket) != nullptr) {
+        page->next = end_of_bucket(parts->bucket, parts->slot);
+        break;
+      }
+      pages_.add({parts->bucket, parts->key}, record.first, record.second);
+    }
+    next_ = std::move(page->next);
+  }
+  pages_.ask(now, ids_, out);
+}
+
 void Handover::look(Now now, Outbox& out) {
   for (std::size_t i = 0; i < options_.scan_count && has_room() && !is_at_end(); ++i) {
     if (!find_foreign()) continue;
     const std::uint32_t slot = slot_of_place(next_);
     const bool is_in_held_items = items_.is_within(next_);
     const ScanLimit limit =
-        is_in_held_items ? ScanLimit{options_.erase_count * kHeldItemsPerCopy,
-                                     kHandoverScanBytes * kHeldItemsPerCopy}
+        is_in_held_items ? ScanLimit{options_.erase_count * kHeldItemsPerCopy, kHandoverPageBytes}
                          : ScanLimit{options_.window - transfers_.size(), kHandoverScanBytes};
     auto page = scan_round_damage(store_, {.first = next_, .slot_end = slot + 1}, limit);
     if (!page) return;
@@ -260,7 +306,8 @@ void Handover::send_copy(const NodeId& to, Transfers::value_type& transfer, Outb
 
 void Handover::handle_message(Now, const Origin& from, const HandoverRequest& request,
                               Outbox& out) {
-  HandoverReply reply;
+  // The asker counts only owners, and both have the same layout.
+  HandoverReply reply{find_held(store_, request.objects)};
   for (std::size_t i = 0; i < request.copies.size(); ++i) {
     const SlotCopies& copies = request.copies[i];
     if (copies.slot >= kSlotCount || i > std::numeric_limits<std::uint16_t>::max()) break;
@@ -273,7 +320,7 @@ void Handover::handle_message(Now, const Origin& from, const HandoverRequest& re
 
 void Handover::handle_message(Now now, const Origin& from, const HandoverReply& reply,
                               Outbox& out) {
-  if (slots_.handle_reply(from, reply)) arm(now, out);
+  if (slots_.handle_reply(from, reply) || pages_.handle_reply(from, reply)) arm(now, out);
 }
 
 void Handover::handle_message(Now now, const Origin& from, const ReplicaGetReply& reply,
@@ -301,7 +348,7 @@ void Handover::handle_message(Now now, const Origin& from, const ReplicaPutReply
 void Handover::handle_message(Now now, const Origin& from, const ReplicaError& error, Outbox& out) {
   const auto at = transfers_.find(from.request);
   if (at == transfers_.end()) {
-    if (slots_.handle_error(from)) arm(now, out);
+    if (slots_.handle_error(from) || pages_.handle_reply(from, {})) arm(now, out);
     return;
   }
   if (error.reap_epoch != 0) {
@@ -316,6 +363,7 @@ void Handover::handle_message(Now now, const Origin& from, const ReplicaError& e
 
 void Handover::handle_peer_down(Now now, const NodeId& peer, Outbox& out) {
   slots_.handle_peer_down(peer);
+  pages_.handle_peer_down(peer);
   for (auto at = transfers_.begin(); at != transfers_.end();) {
     const auto current = at++;
     current->second.copies.add_failed(peer);

@@ -7,7 +7,8 @@
 //
 //   HandoverRequest   do the owners have all that is here of a slot? Most do: they copied it while
 //                     slots moved
-//   ReplicaGet        where they do not: is it this copy that an owner lacks?
+//   HandoverRequest   where they do not: which objects of this page do they have?
+//   ReplicaGet        of the remaining ones: which owner lacks it?
 //   ReplicaPut        to those that do
 //
 // Invariant 1: a copy is erased only unchanged since it was given, and W owners of each group hold
@@ -24,6 +25,7 @@
 #include "dynakv/protocol/machine/leftovers.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/repair/held_items.h"
+#include "dynakv/protocol/repair/held_objects.h"
 #include "dynakv/protocol/repair/held_slots.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/routing/replication.h"
@@ -64,6 +66,7 @@ class Handover final : public Machine {
         foreground_(needs.foreground),
         options_(needs.options),
         slots_(needs.identity, needs.view, needs.trees, needs.options),
+        pages_(needs.identity, needs.view),
         items_({needs.identity, needs.view, needs.voter, needs.options}) {}
 
   MachineInputs inputs() const override {
@@ -108,14 +111,15 @@ class Handover final : public Machine {
   void arm(Now now, Outbox& out) const;
   bool has_room() const { return transfers_.size() < options_.window; }
   bool is_at_end() const {
-    return owners_left_.empty() && slots_.is_done() && slot_of_place(next_) >= kSlotCount;
+    return owners_left_.empty() && slots_.is_done() && !asks_pages_ &&
+           slot_of_place(next_) >= kSlotCount;
   }
   /// There is something to do before an answer comes.
   bool may_go_on() const;
   /// Looks at some of the hints for the next owner.
   void take_in_hints(Now now);
   /// Forgets some of the copies in slots that the owners hold.
-  void forget_held(Now now);
+  void forget_held();
   /// The same in one slot, if nothing has changed there since. Returns how many it looked at, and
   /// clears `next_` when it is through.
   std::size_t forget_some(SlotCopies& copies, std::size_t count_max);
@@ -123,6 +127,8 @@ class Handover final : public Machine {
   void note_damage(const ScannedPage& page);
   /// Goes on to the next copy in a slot that others may own. False when it is not there yet.
   bool find_foreign();
+  /// Erases what the owners hold of the last page, and asks for the next one.
+  void turn_page(Now now, Outbox& out);
   /// Gives away some of the copies.
   void look(Now now, Outbox& out);
   void give(Now now, const KeyRef& key, BytesView object, Outbox& out);
@@ -149,8 +155,10 @@ class Handover final : public Machine {
   Transfers transfers_;
   /// Owners whose hints are still to be looked at.
   std::vector<NodeId> owners_left_;
-  /// Then come whole slots, and single copies in the end.
+  /// Then come whole slots, pages, and single copies in the end.
   HeldSlots slots_;
+  HeldObjects pages_;
+  bool asks_pages_ = false;
   HeldItems items_;
   /// Where the pass goes on: among the hints of the last owner, or among the objects.
   Bytes next_;

@@ -14,6 +14,8 @@ namespace dynakv {
 namespace {
 
 constexpr TimerId kHandoffTimer{TimerKind::hinted_handoff, 0};
+constexpr TimerId kHintSweepTimer{TimerKind::hinted_handoff, 1};
+constexpr Duration kHintSweepPause = milliseconds(2);
 /// The window holds HintOptions::window hints for each such part of a round trip.
 constexpr Duration kHintWindowTime = milliseconds(2);
 constexpr std::int64_t kHintWindowFactorMax = 128;
@@ -54,6 +56,7 @@ void HintedHandoff::handle_message(Now now, const NodeId& from, Message&& messag
 }
 
 void HintedHandoff::add_to(Counters& counters) const {
+  counters["expired_values_dropped"] += sweeper_.freed_count();
   counters["hints_delivered"] += delivered_count_;
   counters["hints_malformed"] += hints_.malformed_count();
   counters["hints_pending"] += hints_.total_count();
@@ -263,7 +266,9 @@ bool HintedHandoff::has_due(Now now, const NodeId& owner, const Delivery& delive
                      [&](const auto& each) { return each.second.until <= now.steady; });
 }
 
-void HintedHandoff::handle_timer(Now now, TimerId, Outbox& out) {
+void HintedHandoff::handle_timer(Now now, TimerId timer, Outbox& out) {
+  if (sweeper_.advance(now)) out.set_timer(kHintSweepTimer, now.steady + kHintSweepPause);
+  if (timer == kHintSweepTimer) return;
   is_armed_ = false;
   hints_.save_clock(now);
   std::vector<NodeId> owners;

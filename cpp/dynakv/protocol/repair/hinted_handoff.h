@@ -29,6 +29,7 @@
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/machine/page_timeout.h"
 #include "dynakv/protocol/machine/send_windows.h"
+#include "dynakv/protocol/repair/hint_sweeper.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/object_table.h"
@@ -46,6 +47,7 @@ class HintedHandoff final : public Machine {
     ReapFence& fence;
     const HintOptions& options;
     SendWindows& windows;
+    const ExpiryRule& expiry;
   };
   explicit HintedHandoff(const Needs& needs)
       : identity_(needs.identity),
@@ -54,7 +56,8 @@ class HintedHandoff final : public Machine {
         objects_(needs.objects),
         fence_(needs.fence),
         options_(needs.options),
-        windows_(needs.windows) {}
+        windows_(needs.windows),
+        sweeper_(needs.hints, needs.expiry, needs.options) {}
 
   /// Makes sure that the hints that are kept now are delivered in time.
   void arm(Now now, Outbox& out) {
@@ -146,6 +149,7 @@ class HintedHandoff final : public Machine {
   ReapFence& fence_;
   const HintOptions& options_;
   SendWindows& windows_;
+  HintSweeper sweeper_;
   RequestIds ids_{Waiter::hinted_handoff};
   std::map<NodeId, Delivery> deliveries_;
   /// When each distant owner was last found unusable.

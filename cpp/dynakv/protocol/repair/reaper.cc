@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/domain/object/expired_values.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_value.h"
@@ -41,9 +42,20 @@ bool shows_nothing(Object object, Now now) {
   return object.live_count() == 0;
 }
 
-bool has_lapsed_entries(const Object& object) {
+bool has_hidden_entries(const Object& object) {
   return traits_of(object.kind()).has_entries &&
-         std::ranges::any_of(EntryTable(object).rows, &EntryRow::is_lapsed);
+         std::ranges::any_of(EntryTable(object).rows, &EntryRow::is_hidden);
+}
+
+FreeingRule rule_of(const ReapItem& item, Now now) {
+  return {.expired_by = {std::min(item.expired_by_ms, now.wall.milliseconds)},
+          .is_confirmed = true};
+}
+
+Result<Object> replica_of(ObjectTable& objects, const KeyRef& key) {
+  const auto encoded = objects.load_encoded(key);
+  if (!encoded) return fail(encoded.error());
+  return encoded->empty() ? Object() : decode_object(*encoded);
 }
 
 bool is_unreadable(const Result<Bytes>& encoded) {
@@ -120,6 +132,23 @@ bool Reaper::is_in_order() const {
          view_.layout().move.stage == MoveStage::settled && !is_at_floor(store_);
 }
 
+bool Reaper::is_deputy(Slot slot) const {
+  if (!(view_.has_sick() || view_.has_full()) || canary(Canary::slow_disk_leads_rounds))
+    return false;
+  const std::vector<NodeId> owners = view_.owners(slot, 2);
+  return owners.size() == 2 && owners[1] == identity_.id() &&
+         (view_.is_sick(owners[0]) || view_.is_full(owners[0]));
+}
+
+bool Reaper::leads(Instant now, const KeyRef& key) const {
+  const bool is_first = is_first_owner(key.slot());
+  if (is_first ? deputies_.empty() : !is_deputy(key.slot())) return is_first;
+  const std::vector<NodeId> owners = owners_of(key);
+  if (owners.size() < 2) return is_first;
+  const auto deputy = deputies_.find(owners[1]);
+  return !is_first || deputy == deputies_.end() || deputy->second <= now;
+}
+
 bool Reaper::can_lead() const { return is_in_order() && reaches_all_members(); }
 
 bool Reaper::reaches_all_members() const {
@@ -190,8 +219,15 @@ void Reaper::look(Now now) {
     pass_work_ = 0;
     pass_tombstones_ = 0;
     gone_before_ = gone_count();
+    std::erase_if(deputies_, [now](const auto& deputy) { return deputy.second <= now.steady; });
   }
   const bool can_reap = can_lead();
+  // A full owner may refuse the repair that would make its copy equal, as a round requires.
+  if (can_reap && collisions_in_a_row_ < kCollisionsMax && !view_.has_full() && !is_full(store_)) {
+    blocked_since_.reset();
+  } else if (!blocked_since_) {
+    blocked_since_ = now.steady;
+  }
   std::size_t looked_at = 0;
   while (looked_at < reap_step_count(options_, can_reap) && may_find_more()) {
     const auto slot = slots_.next(next_slot_);
@@ -235,7 +271,8 @@ void Reaper::look_ahead(Now now) const {
 
 bool Reaper::has_chores_of(Now now, const KeyRef& key) const {
   const Slot slot = key.slot();
-  if (!chores_.is_last_proposer(slot)) return leads(slot) && chores_.is_idle(slot, now.steady);
+  if (!chores_.is_last_proposer(slot))
+    return is_first_owner(slot) && chores_.is_idle(slot, now.steady);
   return std::ranges::count(owners_of(key), identity_.id()) != 0;
 }
 
@@ -249,29 +286,47 @@ void Reaper::examine(Now now, const KeyRef& key, const Object& object, BytesView
   if (drop_expired(now, key, object)) return;
   const bool is_gone = shows_nothing(object, now);
   pass_tombstones_ += is_gone ? 1 : 0;
-  const bool is_wanted = is_gone || slots_.has_long_context(object) || has_lapsed_entries(object);
-  if (!is_wanted || !leads(key.slot()) || !traits_of(object.kind()).is_reaped) return;
+  const bool is_wanted = is_gone || slots_.has_long_context(object) || has_hidden_entries(object);
+  if (!is_wanted || !leads(now.steady, key) || !traits_of(object.kind()).is_reaped) return;
+  if (needs_confirmed_stubs(now, object)) {
+    found_.push_back({Bytes(key.bucket), Bytes(key.key), {}, {}, false, now.wall.milliseconds});
+    return;
+  }
   found_.push_back(
       {Bytes(key.bucket), Bytes(key.key), digest_of_object(encoded), object.context(), !is_gone});
 }
 
+bool Reaper::needs_confirmed_stubs(Now now, const Object& object) const {
+  const auto can_be_freed = [](std::int64_t time) { return time != 0; };
+  return (view_.has_full() || is_full(store_)) && expiry_.allows_stubs() &&
+         !canary(Canary::unequal_copies_stay) && has_expired_whole(object, now.wall) &&
+         std::ranges::any_of(freeing_times(object, {.is_confirmed = true}), can_be_freed);
+}
+
 bool Reaper::drop_expired(Now now, const KeyRef& key, const Object& object) {
   const KindTraits traits = traits_of(object.kind());
-  const auto has_expired = [&](const Sibling& each) { return each.payload.is_expired(now.wall); };
-  // The deadline of entries may have been extended at another owner.
-  if (traits.has_entries || std::ranges::none_of(object.siblings(), has_expired)) return false;
-  // A full owner may refuse the repair that would make its copy equal, as a round requires.
-  const bool can_be_reaped = traits.is_reaped &&
-                             std::ranges::all_of(object.siblings(), has_expired) && can_lead() &&
-                             !view_.has_full() && !is_full(store_);
-  auto wall = clocks_.members().earliest(now, view_.layout().members.size());
-  if (!wall) return false;
+  if (traits.has_entries && !(blocked_since_ && expiry_.allows_stubs() &&
+                              expiry_.needs_stubs_after(now.steady - *blocked_since_))) {
+    return false;
+  }
+  std::optional<FreeingRule> rule = expiry_.own_rule(now);
+  const std::vector<std::int64_t> times = freeing_times(object, *rule);
+  const auto is_due = [&rule](std::int64_t time) { return is_due_by(time, rule->expired_by); };
+  if (std::ranges::none_of(times, is_due)) return false;
+  const bool awaits_round =
+      !blocked_since_ && traits.is_reaped && std::ranges::all_of(times, is_due);
+  rule = expiry_.agreed_rule(now);
+  if (!rule) return false;
   // No round succeeds if another owner has already dropped the value.
-  if (can_be_reaped) wall->milliseconds -= (options_.pause_max * kPausesForRound).milliseconds();
-  const auto is_due = [&](const Sibling& each) { return each.payload.is_expired(*wall); };
-  if (std::ranges::none_of(object.siblings(), is_due)) return false;
-  Object rest = object;
-  const std::size_t count = rest.expire(*wall);
+  if (awaits_round) {
+    rule->expired_by.milliseconds -= (options_.pause_max * kPausesForRound).milliseconds();
+  }
+  if (std::ranges::none_of(times, is_due)) return false;
+  return free_values(key, object, *rule);
+}
+
+bool Reaper::free_values(const KeyRef& key, Object rest, const FreeingRule& rule) {
+  const std::size_t count = free_expired(rest, rule);
   if (count == 0) return false;
   const Bytes encoded = encode_object(rest);
   if (!check_space(store_, false, encoded.size())) return false;
@@ -307,7 +362,7 @@ void Reaper::handle_message(Now now, const Origin& from, ReapRequest request, Ou
     out.sync();
   } else {
     // Not synced: a tombstone that a loss of power brings back is reaped once more.
-    if (reply.is_agreed) drop(request.items);
+    if (reply.is_agreed) drop(now, request.items);
     // Who leads one round after another is let go on.
     busy_until_ = from.node == identity_.id() ? now.steady : now.steady + options_.turn;
   }
@@ -333,9 +388,13 @@ void Reaper::answer(Now now, const Question& question, const KeySet& in_flight, 
     pass_work_ += std::ssize(request.items);
     for (std::size_t i = 0; i < request.items.size(); ++i) {
       const ReapItem& item = request.items[i];
-      const std::uint64_t scope = context_scope(item.bucket, item.key);
+      const KeyRef key(item.bucket, item.key);
+      const std::uint64_t scope = context_scope(key);
+      if (from.node != identity_.id() && is_first_owner(key.slot())) {
+        deputies_[from.node] = now.steady + options_.patience * 2;
+      }
       const bool may_go = before == nullptr || before->contains(scope);
-      if (may_go && has_only(now, item, in_flight)) {
+      if (may_go && has_only(now, key, item, in_flight)) {
         keys.insert(scope);
       } else {
         reply.blocked.push_back(static_cast<std::uint16_t>(i));
@@ -351,10 +410,10 @@ void Reaper::answer(Now now, const Question& question, const KeySet& in_flight, 
   out.answer(from, std::move(reply));
 }
 
-bool Reaper::has_only(Now now, const ReapItem& item, const KeySet& in_flight) {
-  const KeyRef key(item.bucket, item.key);
+bool Reaper::has_only(Now now, const KeyRef& key, const ReapItem& item, const KeySet& in_flight) {
   const bool is_used = in_flight.contains(context_scope(key));
   if (is_used && !canary(Canary::reaped_under_requests)) return false;
+  if (item.expired_by_ms != 0) return has_no_extension(key, rule_of(item, now).expired_by);
   const auto own = objects_.load_encoded(key);
   if (!own) return false;
   if (!own->empty()) {
@@ -369,12 +428,21 @@ bool Reaper::has_only(Now now, const ReapItem& item, const KeySet& in_flight) {
   if (is_strong_item && std::ranges::count(owners, identity_.id()) != 0 &&
       !partitions_.may_reap(key, stamp_in(item.context))) {
     // The tombstone may have outlived its head; a proposal makes a new one.
-    if (leads(key.slot())) chores_.found.push_back(strong::locate_record(key.bucket, key.key));
+    if (is_first_owner(key.slot()))
+      chores_.found.push_back(strong::locate_record(key.bucket, key.key));
     return false;
   }
   if (canary(Canary::reaped_under_hints)) return true;
   return std::none_of(owners.begin(), owners.end(),
                       [&](const NodeId& owner) { return hints_.has_hint(owner, key); });
+}
+
+bool Reaper::has_no_extension(const KeyRef& key, WallTime wall) {
+  const auto has_expired = [wall](const Result<Object>& copy) {
+    return copy && (copy->siblings().empty() || has_expired_whole(*copy, wall));
+  };
+  return has_expired(replica_of(objects_, key)) &&
+         has_expired(hints_.find(owners_of(key), key, ObjectKind::crdt));
 }
 
 std::vector<NodeId> Reaper::owners_of(const KeyRef& key) const {
@@ -446,7 +514,7 @@ void Reaper::reap(const KeyRef& key, const ReapItem& item, const Bytes& own) {
   }
   if (!object) return;
   // The context stays, so that it removes them at an owner that misses this round.
-  if (has_entries && drop_lapsed_entries(*object) > 0) {
+  if (has_entries && drop_hidden_entries(*object) > 0) {
     sometimes(Sometimes::hidden_entries_reaped);
     return objects_.save(key, *object, encode_object(*object));
   }
@@ -458,11 +526,17 @@ void Reaper::reap(const KeyRef& key, const ReapItem& item, const Bytes& own) {
   sometimes(Sometimes::context_shortened);
 }
 
-void Reaper::drop(const std::vector<ReapItem>& items) {
+void Reaper::drop(Now now, const std::vector<ReapItem>& items) {
   for (const ReapItem& item : items) {
     const KeyRef key(item.bucket, item.key);
     const int copies = view_.layout().copies_of(key.bucket);
     if (!view_.ring().owns(identity_.id(), key.slot(), copies)) continue;
+    if (item.expired_by_ms != 0) {
+      const auto object = replica_of(objects_, key);
+      const FreeingRule rule = rule_of(item, now);
+      if (object && has_expired_whole(*object, rule.expired_by)) free_values(key, *object, rule);
+      continue;
+    }
     const auto own = objects_.load_encoded(key);
     const bool is_unchanged = own && digest_of_object(*own) == item.object;
     if (own && !own->empty() && (is_unchanged || canary(Canary::reaped_though_changed))) {

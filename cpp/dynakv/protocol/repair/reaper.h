@@ -1,8 +1,8 @@
 // Reaps tombstones: a deleted key leaves nothing behind once nothing can bring it back (I2, DESIGN
 // §7). That is proven, never assumed after a time: each member of the cluster must say so.
 //
-// The first owner of a key looks for its tombstone, and leads a round for many keys at a time
-// (ReapRounds):
+// The first owner of a key, or the second while the first is sick or full, looks for its tombstone
+// and leads a round for many keys at a time (ReapRounds):
 //
 //   ask    have you nothing of these keys but this tombstone, no hint, and no request in flight?
 //          Who answers takes part: it raises its reap epoch to the round's number, durably.
@@ -16,8 +16,8 @@
 // A value whose lifetime has ended goes the same way, once it has ended by the clock of every owner
 // (B20): no tombstone is written for it. Where no round can take it, each owner drops the value and
 // keeps its dot, once it has expired by the clocks of all connected members: in a register, beside
-// a live sibling, while a member is away or full, and when rounds have left it for minutes. The
-// result wins every join with the value.
+// a live sibling, while a member is away or full, and when rounds have left it for minutes
+// (domain/object/expired_values.h).
 //
 // A context that has grown long goes the same way: restarts leave actors in it that are gone, and
 // sessions events. When every member has exactly that object or nothing, what the context covers
@@ -40,6 +40,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <vector>
@@ -51,6 +52,7 @@
 #include "dynakv/protocol/membership/clock_keeper.h"
 #include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/repair/reap_messages.h"
+#include "dynakv/protocol/repair/expiry_rule.h"
 #include "dynakv/protocol/repair/reap_rounds.h"
 #include "dynakv/protocol/repair/reap_walk.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -75,6 +77,7 @@ class Reaper final : public Machine {
     ReapFence& fence;
     const Leftovers& leftovers;
     const ClockKeeper& clocks;
+    const ExpiryRule& expiry;
     /// See NodeCoreOptions::accept_backup.
     bool accepts_backup = false;
     const ReapOptions& options;
@@ -91,6 +94,7 @@ class Reaper final : public Machine {
         fence_(needs.fence),
         leftovers_(needs.leftovers),
         clocks_(needs.clocks),
+        expiry_(needs.expiry),
         accepts_backup_(needs.accepts_backup),
         options_(needs.options),
         partitions_(needs.partitions),
@@ -122,14 +126,20 @@ class Reaper final : public Machine {
   void handle_message(Now now, const Origin& from, ReapRequest request, Outbox& out);
   void handle_message(Now now, const Origin& from, const ReapReply& reply, Outbox& out);
 
+  /// No round could take an expired value, as of the last search.
+  bool is_blocked() const { return blocked_since_.has_value(); }
+
  private:
   void set_timer(Now now, Outbox& out);
 
   /// This node knows all that it holds, and holds nothing that it does not own. It awaits no
   /// recovery page either, which the fence would not stop, and its disk has space for erasing.
   bool is_in_order() const;
-  /// The first owner of a slot leads its rounds.
-  bool leads(Slot slot) const { return view_.ring().owns(identity_.id(), slot, 1); }
+  bool is_first_owner(Slot slot) const { return view_.ring().owns(identity_.id(), slot, 1); }
+  /// This node is the second owner, and the first one is sick or full. Each step of a leader waits
+  /// for its sync, so one with a slow disk would fall behind. A full one lacks some keys.
+  bool is_deputy(Slot slot) const;
+  bool leads(Instant now, const KeyRef& key) const;
   Duration pause_among_members() const;
   void arm_in(Now now, Duration pause, Outbox& out);
   /// Walks on over the slots with tombstones, and gathers those that this node leads rounds for.
@@ -138,9 +148,14 @@ class Reaper final : public Machine {
   /// Lets the store read what is looked at next.
   void look_ahead(Now now) const;
   bool is_in_pass(Slot slot) const {
-    return !looks_at_its_own_ || leads(slot) || chores_.is_last_proposer(slot);
+    return !looks_at_its_own_ || is_first_owner(slot) || is_deputy(slot) ||
+           chores_.is_last_proposer(slot);
   }
   void examine(Now now, const KeyRef& key, const Object& object, BytesView encoded);
+  /// See ReapItem::expired_by_ms.
+  bool needs_confirmed_stubs(Now now, const Object& object) const;
+  /// Returns whether it has stored a change.
+  bool free_values(const KeyRef& key, Object rest, const FreeingRule& rule);
   bool has_chores_of(Now now, const KeyRef& key) const;
   /// Stores the object without its expired values, unless a round will reap it. True if it has.
   bool drop_expired(Now now, const KeyRef& key, const Object& object);
@@ -161,8 +176,10 @@ class Reaper final : public Machine {
   void end_round(Now now, bool was_fruitful, Outbox& out);
   std::vector<NodeId> owners_of(const KeyRef& key) const;
   /// This node has nothing of the key but that very object.
-  bool has_only(Now now, const ReapItem& item, const KeySet& in_flight);
-  void drop(const std::vector<ReapItem>& items);
+  bool has_only(Now now, const KeyRef& key, const ReapItem& item, const KeySet& in_flight);
+  /// Its replica and its hints of the key had expired by then.
+  bool has_no_extension(const KeyRef& key, WallTime wall);
+  void drop(Now now, const std::vector<ReapItem>& items);
   /// Erases the object, or shortens its context.
   void reap(const KeyRef& key, const ReapItem& item, const Bytes& own);
 
@@ -175,6 +192,7 @@ class Reaper final : public Machine {
   ReapFence& fence_;
   const Leftovers& leftovers_;
   const ClockKeeper& clocks_;
+  const ExpiryRule& expiry_;
   const bool accepts_backup_;
   const ReapOptions& options_;
   strong::PartitionStore& partitions_;
@@ -186,6 +204,10 @@ class Reaper final : public Machine {
   /// Of rounds that gave way; they come before `found_`.
   std::vector<ReapRounds::Batch> postponed_;
   int collisions_in_a_row_ = 0;
+  /// Since then, no round could have taken an expired value.
+  std::optional<Instant> blocked_since_;
+  /// The members that have led rounds in this node's place, and until when it leaves that to them.
+  std::map<NodeId, Instant> deputies_;
   /// Another node leads a round until then, or has ended it.
   Instant busy_until_;
   int waits_in_a_row_ = 0;

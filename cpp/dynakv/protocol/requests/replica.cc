@@ -4,6 +4,7 @@
 
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/domain/object/premise.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/client/multi_get_messages.h"
 #include "dynakv/protocol/messages/replication/write_batch.h"
@@ -96,24 +97,35 @@ bool Replica::refuse_reaped(const Origin& from, const KeyRef& key, BytesView obj
   return true;
 }
 
-std::optional<std::uint64_t> Replica::store(const Origin& from, const Write& write, Outbox& out) {
+Rivalry Replica::find_rival(const Write& write) {
+  const auto version = objects_.version_of(write.key);
+  ObjectTable::Place place = objects_.find(write.key);
+  const Bytes valueless = version ? encode_object(*version) : Bytes();
+  const Result<BytesView> stored = version ? BytesView(valueless) : objects_.view(place);
+  if (stored && has_rival(write.premise, *stored)) return Rivalry::found;
+  const bool is_complete = stored && identity_.copy_counts(write.key.bucket, write.key.slot());
+  return is_complete ? Rivalry::none : Rivalry::unknown;
+}
+
+std::optional<BatchedAck> Replica::store(const Origin& from, const Write& write, Outbox& out) {
   ++put_count_;
   if (refuse_not_owned(from, write.key, out)) return std::nullopt;
   if (refuse_reaped(from, write.key, write.object, write.layout, out)) return std::nullopt;
+  const Rivalry rivalry = write.premise.empty() ? Rivalry::none : find_rival(write);
   const auto context = objects_.merge(write.key, kind_of(write.key), write.object);
-  if (context) return context->highest_counter_of(write.actor);
+  if (context) return BatchedAck{from.request, context->highest_counter_of(write.actor), rivalry};
   out.answer(from, ReplicaError{context.error()});
   return std::nullopt;
 }
 
 void Replica::handle_message(Now now, const Origin& from, const ReplicaPut& put, Outbox& out) {
   const KeyRef key = key_of(put.envelope);
-  const auto counter = store(from, {key, put.envelope.layout, put.object, put.actor}, out);
-  if (!counter) return;
+  const auto ack = store(from, {key, put.envelope.layout, put.object, put.actor, put.premise}, out);
+  if (!ack) return;
   const bool is_hint = RequestIds::waiter_of(from.request) == Waiter::hinted_handoff;
   if (is_hint && view_.is_distant(from.node)) links_.note_backlog(now.steady);
   identity_.peers().note(from.node, put.progress);
-  out.answer(from, ReplicaPutReply{*counter, identity_.promise_step()});
+  out.answer(from, ReplicaPutReply{ack->highest_counter, identity_.promise_step(), ack->rivalry});
 }
 
 void Replica::handle_message(Now, const Origin& from, ReplicaMultiPut&& batch, Outbox& out) {
@@ -133,10 +145,10 @@ void Replica::handle_message(Now, const Origin& from, ReplicaMultiPut&& batch, O
     if (objects_.merge_needs_disk(keys[i], put.object)) {
       sometimes(Sometimes::batched_write_waited);
       deferred_.push_back(alone(batch, std::move(put)));
-    } else if (const auto counter = store({from.node, put.id},
-                                          {keys[i], batch.layout, put.object, put.actor}, out)) {
-      reply.acks.push_back({put.id, *counter});
+      continue;
     }
+    const Write write{keys[i], batch.layout, put.object, put.actor, put.premise};
+    if (const auto ack = store({from.node, put.id}, write, out)) reply.acks.push_back(*ack);
   }
   if (reply.acks.empty()) return;
   identity_.peers().note(from.node, batch.progress);

@@ -13,6 +13,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/long_links.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/messages/replication/multi_put_messages.h"
 #include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/hint_table.h"
@@ -62,9 +63,12 @@ class Replica final : public Machine {
     const LayoutStamp& layout;
     BytesView object;
     ActorId actor{};
+    BytesView premise;
   };
-  /// Returns ReplicaPutReply::highest_counter; nothing if it has answered with an error.
-  std::optional<std::uint64_t> store(const Origin& from, const Write& write, Outbox& out);
+  /// Nothing if it has answered with an error.
+  std::optional<BatchedAck> store(const Origin& from, const Write& write, Outbox& out);
+  /// REQUIRES: the write has a premise, and is not merged yet.
+  Rivalry find_rival(const Write& write);
   /// What this node's copy answers. Errors: corruption, storage.
   Status read(const ReplicaGet& get, ReplicaGetReply& reply);
   ObjectKind kind_of(const KeyRef& key) const;

@@ -31,9 +31,10 @@ class Reachability {
   void set_up(const NodeId& node) {
     const auto at = std::lower_bound(up_.begin(), up_.end(), node);
     if (at == up_.end() || *at != node) up_.insert(at, node);
+    ++contact_change_count_;
   }
   void set_down(const NodeId& node) {
-    std::erase(up_, node);
+    contact_change_count_ += std::erase(up_, node);
     transferred_at_.erase(node);
   }
   bool is_up(const NodeId& node) const { return find_sorted(up_, node) != up_.end(); }
@@ -41,16 +42,15 @@ class Reachability {
   const std::vector<NodeId>& up() const { return up_; }
 
   void set_suspect(const NodeId& node, bool is_suspect) {
-    if (is_suspect) {
-      suspects_.insert(node);
-    } else {
-      suspects_.erase(node);
-    }
+    const bool is_change = is_suspect ? suspects_.insert(node).second : suspects_.erase(node) != 0;
+    contact_change_count_ += is_change ? 1 : 0;
   }
   bool is_suspect(const NodeId& node) const {
     return !suspects_.empty() && suspects_.contains(node);
   }
   const std::set<NodeId>& suspects() const { return suspects_; }
+  /// Counts the changes of the connections and of the suspects.
+  std::uint64_t contact_change_count() const { return contact_change_count_; }
 
   /// By its own report, the node's disk takes no new data.
   void set_full(const NodeId& node, bool is_full) {
@@ -145,6 +145,7 @@ class Reachability {
   /// Sorted: each round of gossip takes a copy.
   std::vector<NodeId> up_;
   std::set<NodeId> suspects_;
+  std::uint64_t contact_change_count_ = 0;
   std::set<NodeId> full_;
   SickNodes sick_;
   std::map<NodeId, Instant> transferred_at_;

@@ -79,6 +79,14 @@ QuorumGroups Route::write_groups(QuorumSize w, const NodeId& self) const {
   return groups;
 }
 
+QuorumGroups Route::majority_groups(QuorumSize w, const NodeId& self) const {
+  const Counting counting{w.is_by_datacenter() ? w : QuorumSize::majority(), self, enough};
+  QuorumGroups groups;
+  add_groups(*this, owners, counting, groups);
+  add_groups(*this, others, counting, groups);
+  return groups;
+}
+
 QuorumGroups Route::groups_that_meet(QuorumSize r, const NodeId& self) const {
   QuorumGroups groups;
   add_groups(*this, owners, {r, self, enough_to_meet}, groups);

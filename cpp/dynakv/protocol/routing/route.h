@@ -70,6 +70,8 @@ struct Route {
   QuorumGroups read_groups(QuorumSize r, const NodeId& self) const;
   /// Who must hold a write: W of the owners, and of the others too while the slot moves.
   QuorumGroups write_groups(QuorumSize w, const NodeId& self) const;
+  /// Of the same nodes a majority, which is counted by datacenter if `w` is.
+  QuorumGroups majority_groups(QuorumSize w, const NodeId& self) const;
   /// Of the same nodes so many that each read of this size meets one of them.
   QuorumGroups groups_that_meet(QuorumSize r, const NodeId& self) const;
   /// The route to the copies in the datacenter of `self` alone, as if there were no others. Where

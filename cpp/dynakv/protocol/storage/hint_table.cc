@@ -6,6 +6,7 @@
 
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/hash.h"
+#include "dynakv/domain/object/expired_values.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
@@ -103,6 +104,7 @@ Status HintTable::load(Now now, std::uint64_t run, bool past_is_proven) {
       }
       HintTotals& totals = totals_[parts->owner];
       totals.ages.add(record->accepted);
+      note_expiries(now, record->object);
       run_before = std::max(run_before, record->accepted);
       ++totals.count;
       totals.bytes += key.size() + value.size();
@@ -141,8 +143,7 @@ Status HintTable::may_accept(Now now, const NodeId& owner, HintNeed need) {
   const bool too_old =
       oldest_age(now.steady, owner) > options_.age_max && !canary(Canary::hint_age_restarts);
   if (too_old || bytes_ >= options_.bytes_max) {
-    if (need == HintNeed::for_quorum && store_.spare_space().headroom_percent == 100 &&
-        !canary(Canary::needed_hint_is_refused)) {
+    if (need == HintNeed::for_quorum && !canary(Canary::needed_hint_is_refused)) {
       sometimes(Sometimes::needed_hint_passed_limit);
       return {};
     }
@@ -184,7 +185,21 @@ Result<HintTable::Draft> HintTable::read(const NodeId& owner, const KeyRef& key,
   return draft;
 }
 
-void HintTable::write(const Draft& draft, BytesView object) {
+void HintTable::note_expiries(Now now, BytesView encoded) {
+  if (encoded.empty()) return;
+  const auto outline = decode_outline(encoded);
+  if (!outline) return;
+  has_stored_stubs_ = has_stored_stubs_ || outline->has_stubs;
+  if (!outline->has_lifetime) return;
+  const Object object = decode_object(encoded).value();
+  const std::vector<std::int64_t> times = freeing_times(object, {});
+  for (std::size_t i = 0; i < times.size(); ++i) {
+    if (times[i] != 0) expiries_.add(now.wall, times[i], object.siblings()[i].payload.value.size());
+  }
+}
+
+void HintTable::write(Now now, const Draft& draft, BytesView object) {
+  note_expiries(now, object);
   const Bytes value = encode_record(
       {draft.version + 1, draft.run, draft.actor, draft.counter, draft.accepted, object});
   const std::uint64_t size = draft.store_key.size() + value.size();
@@ -224,7 +239,18 @@ Dot HintTable::next_dot(Draft& draft, const Context& seen) {
   return {draft.actor, ++draft.counter};
 }
 
-void HintTable::save(Draft draft) { write(draft, encode_object(draft.object)); }
+void HintTable::save(Now now, const Draft& draft) {
+  write(now, draft, encode_object(draft.object));
+}
+
+bool HintTable::shrink(Now now, const NodeId& owner, const KeyRef& key, const Object& object) {
+  auto draft = read(owner, key, object.kind());
+  const Bytes encoded = encode_object(object);
+  if (!draft || !check_space(store_, false, encoded.size())) return false;
+  --draft->version;  // write() raises it
+  write(now, *draft, encoded);
+  return true;
+}
 
 Status HintTable::keep(Now now, const NodeId& owner, const KeyRef& key, const Object& object,
                        HintNeed need) {
@@ -244,7 +270,7 @@ Status HintTable::keep(Now now, const NodeId& owner, const KeyRef& key, const Ob
     return space;
   }
   if (Status space = is_adding ? check_headroom() : Status(); !space) return space;
-  write(*draft, encoded);
+  write(now, *draft, encoded);
   return {};
 }
 
@@ -253,7 +279,7 @@ bool HintTable::keep_marker(Now now, const NodeId& owner, const KeyRef& key, Obj
   auto draft = read(owner, key, kind);
   if (!draft) return false;
   if (draft->old_bytes == 0) draft->accepted = clock_.read(now.steady);
-  write(*draft, draft->object.is_absent() ? Bytes() : encode_object(draft->object));
+  write(now, *draft, draft->object.is_absent() ? Bytes() : encode_object(draft->object));
   return true;
 }
 

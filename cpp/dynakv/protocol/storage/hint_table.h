@@ -31,6 +31,7 @@
 #include "dynakv/domain/object/object.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/storage/hint_age.h"
+#include "dynakv/protocol/storage/hint_expiries.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/store.h"
 
@@ -63,7 +64,7 @@ struct HintPage {
 /// Errors: corruption.
 Result<BytesView> object_of_hint(BytesView stored);
 
-/// A hint that a quorum needs may exceed the limits of HintOptions, while the disk has ample room.
+/// A hint that a quorum needs may exceed the limits of HintOptions, while the disk has headroom.
 enum class HintNeed : std::uint8_t { optional, for_quorum };
 
 class HintTable {
@@ -103,7 +104,10 @@ class HintTable {
   /// The next event of the record's actor; a new actor where the old one cannot vouch for its past,
   /// `seen` included.
   Dot next_dot(Draft& draft, const Context& seen);
-  void save(Draft draft);
+  void save(Now now, const Draft& draft);
+  /// Replaces a hint's object with one that lacks expired values. A delivery of the earlier object
+  /// still erases the hint. False if nothing was stored.
+  bool shrink(Now now, const NodeId& owner, const KeyRef& key, const Object& object);
 
   /// The join of the hints kept for these owners of a key; an absent object when there are none.
   /// Errors: corruption, storage.
@@ -131,6 +135,9 @@ class HintTable {
   Duration oldest_age(Instant now, const NodeId& owner) const;
   std::uint64_t total_count() const;
   std::uint64_t total_bytes() const { return bytes_; }
+  HintExpiries& expiries() { return expiries_; }
+  /// In this run.
+  bool has_stored_stubs() const { return has_stored_stubs_; }
   std::uint64_t refused_count() const { return refused_count_; }
   /// Found by load().
   std::uint64_t malformed_count() const { return malformed_count_; }
@@ -138,7 +145,8 @@ class HintTable {
  private:
   Status may_accept(Now now, const NodeId& owner, HintNeed need);
   Result<Draft> read(const NodeId& owner, const KeyRef& key, ObjectKind kind);
-  void write(const Draft& draft, BytesView object);
+  void write(Now now, const Draft& draft, BytesView object);
+  void note_expiries(Now now, BytesView encoded);
 
   Store& store_;
   Random random_;
@@ -149,6 +157,8 @@ class HintTable {
   bool trusts_past_ = true;
   std::map<NodeId, HintTotals> totals_;
   std::uint64_t bytes_ = 0;
+  HintExpiries expiries_;
+  bool has_stored_stubs_ = false;
   std::uint64_t refused_count_ = 0;
   std::uint64_t malformed_count_ = 0;
 };

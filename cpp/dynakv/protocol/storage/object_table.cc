@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/domain/object/entry.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
@@ -29,7 +30,7 @@ bool takes_its_place(const ObjectOutline& incoming, BytesView stored) {
 
 /// The same for a set or map, whose unchanged entries both objects hold.
 bool extends_entries(const ObjectOutline& incoming, BytesView stored) {
-  if (incoming.kind != ObjectKind::crdt) return false;
+  if (incoming.kind != ObjectKind::crdt || incoming.has_stubs) return false;
   const auto outline = decode_outline(stored);
   return outline && outline->kind == incoming.kind && incoming.context != outline->context &&
          incoming.includes(*outline);
@@ -346,6 +347,7 @@ void ObjectTable::save(Place& place, const NewObject& object) {
   const BytesView encoded = object.encoded;
   const bool is_reported = save_observer_ && !is_mere_barrier(place, object.outline);
   tombstones_.note(key.slot(), place.store_key, object.outline);
+  has_stored_stubs_ = has_stored_stubs_ || object.outline.has_stubs;
   count_change(place, encoded);
   const Hash128 digest = note_change(place, encoded);
   store_.put(Space::objects, place.store_key, encoded);
@@ -418,6 +420,12 @@ Result<Context> ObjectTable::join(Place& place, ObjectKind kind, const Result<By
   }
   Object joined = decode_object(incoming.encoded).value();
   if (!canary(Canary::overwrite_not_join)) join_as(kind, joined, *local);
+  // Owners make their stubs at different times, and must not keep restoring each other's entries.
+  const auto is_stubbed = [](const Sibling& each) { return is_stub(each.payload.value); };
+  if (joined.kind() == ObjectKind::crdt && local->kind() == ObjectKind::crdt &&
+      (incoming.outline.has_stubs || std::ranges::any_of(local->siblings(), is_stubbed))) {
+    free_expired(joined, stub_rule_);
+  }
   if (canary(Canary::replica_counts_too) && joined != *local && !joined.siblings().empty()) {
     const Payload payload = joined.siblings().back().payload;
     const Dot again = actors_.next_dot(key.slot());

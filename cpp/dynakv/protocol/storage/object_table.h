@@ -23,6 +23,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/base/types.h"
 #include "dynakv/domain/object/context.h"
+#include "dynakv/domain/object/expired_values.h"
 #include "dynakv/domain/object/key_ref.h"
 #include "dynakv/domain/object/object.h"
 #include "dynakv/domain/object/object_format.h"
@@ -119,6 +120,11 @@ class ObjectTable {
   Result<Context> merge_cold(const KeyRef& key, ObjectKind kind, BytesView encoded) {
     return merge(key, kind, encoded, Demand::rare);
   }
+
+  /// A merge that meets a stub makes stubs by this rule.
+  void set_stub_rule(const FreeingRule& rule) { stub_rule_ = rule; }
+  /// In this run.
+  bool has_stored_stubs() const { return has_stored_stubs_; }
 
   /// Whether the disk has space for merging this object (space_rule.h). Errors: disk_full.
   Status check_space(const KeyRef& key, ObjectKind kind, BytesView encoded);
@@ -248,6 +254,8 @@ class ObjectTable {
   Bytes last_read_key_;
   Hash128 last_digest_;
   ObjectShape last_shape_;
+  FreeingRule stub_rule_;
+  bool has_stored_stubs_ = false;
   std::uint64_t hit_count_ = 0;
   std::uint64_t miss_count_ = 0;
 };

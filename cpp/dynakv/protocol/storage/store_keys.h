@@ -42,6 +42,7 @@ inline constexpr BytesView kLayoutKey = "layout";
 inline constexpr BytesView kElectionKey = "election";
 inline constexpr BytesView kHintClockKey = "hint_clock";
 inline constexpr BytesView kClusterTimeKey = "cluster_time";
+inline constexpr BytesView kReleasesKey = "releases";
 inline constexpr BytesView kActorPrefix = "actor/";
 inline constexpr BytesView kPeerPrefix = "peer/";
 inline constexpr BytesView kMemberPrefix = "member/";

@@ -18,7 +18,8 @@ bool TombstoneSlots::has_long_context(const ObjectOutline& object) const {
 
 bool TombstoneSlots::needs_reaping(const ObjectOutline& object) const {
   const bool has_expiring_sibling = object.has_lifetime && object.kind == ObjectKind::siblings;
-  return !object.has_lasting || has_expiring_sibling || has_long_context(object);
+  return !object.has_lasting || has_expiring_sibling || object.has_stubs ||
+         has_long_context(object);
 }
 
 Status TombstoneSlots::load() {

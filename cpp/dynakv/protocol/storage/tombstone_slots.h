@@ -29,7 +29,7 @@ class TombstoneSlots {
 
   /// The context, or a `crdt` object's list of reset marks, is worth shortening.
   bool has_long_context(const ObjectOutline& object) const;
-  /// The object shows nothing, or has values that will expire, or has a long context.
+  /// The object shows nothing, or has stubs, values that will expire, or a long context.
   bool needs_reaping(const ObjectOutline& object) const;
 
   /// An object of the slot was stored.

@@ -98,6 +98,7 @@ class Checker {
 
 std::unique_ptr<Checker> make_causality_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_clear_checker(const Evidence& evidence);
+std::unique_ptr<Checker> make_condition_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_convergence_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_coverage_checker(const Evidence& evidence);
 std::unique_ptr<Checker> make_durability_checker(const Evidence& evidence);

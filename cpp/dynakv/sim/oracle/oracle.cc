@@ -26,7 +26,7 @@ constexpr std::array kCheckers{
     checks::make_layout_checker,        checks::make_coverage_checker,
     checks::make_clear_checker,         checks::make_summary_checker,
     checks::make_overlap_checker,       checks::make_space_checker,
-    checks::make_retry_checker,
+    checks::make_retry_checker,         checks::make_condition_checker,
 };
 
 }  // namespace
@@ -58,7 +58,9 @@ void Oracle::operation_started(OperationId id, Started operation) {
 void Oracle::message_sent(int from, int to, const Message& message) {
   if (const auto* request = get_if<WriteRequest>(&message.body)) {
     // A write that a node forwards was recorded when its client sent it.
-    if (from >= cluster_.simulation().node_count()) {
+    if (request->value.empty()) {
+      history_.note_withdrawal(*request);
+    } else if (from >= cluster_.simulation().node_count()) {
       notify(&Checker::on_write_sent, *request, history_.writes().at(request->value));
       history_.note_try(from, message.id, *request);
     }

@@ -84,6 +84,13 @@ void RunHistory::note_try(int client, RequestId id, const WriteRequest& request)
   }
 }
 
+void RunHistory::note_withdrawal(const WriteRequest& request) {
+  const SimKey key{Bytes(request.head.key), Bytes(request.head.bucket)};
+  for (auto& [dot, event] : keys_.at(key).events) {
+    if (request.context.covers(dot)) event.is_replaced_by_retry = true;
+  }
+}
+
 void RunHistory::note_expired_try(int client, RequestId id) {
   if (const auto expired = timed_tries_.extract({client, id})) --expired.mapped()->tries;
 }
@@ -201,7 +208,7 @@ void RunHistory::note_reaped(const ReapRequest& request) {
   if (request.stage != ReapStage::drop) return;
   for (const ReapItem& item : request.items) {
     if (item.bucket == kRetypedBucket || item.bucket == kClearedBucket ||
-        item.bucket == kTypedBucket || is_strong_bucket(item.bucket)) {
+        item.bucket == kTypedBucket || is_strong_bucket(item.bucket) || item.expired_by_ms != 0) {
       continue;
     }
     KeyHistory& history = keys_[{item.key, item.bucket}];

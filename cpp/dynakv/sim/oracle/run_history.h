@@ -55,7 +55,8 @@ struct Event {
   std::int64_t expires_at_ms = 0;
   /// The writes whose context covers the event.
   std::vector<const Write*> superseders;
-  /// A later try of its own write, which had no number, has named it in its context.
+  /// A later try of its own write, which had no number, has named it in its context; or its
+  /// writer has withdrawn it.
   bool is_replaced_by_retry = false;
 };
 
@@ -132,6 +133,8 @@ class RunHistory {
   /// Gives the key a history, so that disk checks include it.
   void note_key(const SimKey& key) { keys_.try_emplace(key); }
   void note_try(int client, RequestId id, const WriteRequest& request);
+  /// The loser of an `if_absent` put removes its value.
+  void note_withdrawal(const WriteRequest& request);
   /// A try that the node rejected as expired does not count.
   void note_expired_try(int client, RequestId id);
   void note_event(const SimKey& key, const Dot& dot, const Bytes& value);

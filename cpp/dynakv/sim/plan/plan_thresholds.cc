@@ -71,7 +71,7 @@ void lower_other_thresholds(ProtocolOptions& options, ThresholdDraw lower) {
   lower(options.scans.page_bytes, kFewBytes);
   lower(options.handover.window, kFewRecords);
   lower(options.handover.erase_count, kFewRecords);
-  lower(options.handover.idle_erase_count, kFewRecords);
+  lower(options.hints.sweep_count, kFewRecords);
   lower(options.reaping.listed_object_count, 1);
   lower(options.reaping.candidate_bytes, kFewBytes * 10);
   lower(options.scans.owner_count, 4);

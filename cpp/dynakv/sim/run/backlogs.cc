@@ -63,7 +63,10 @@ std::vector<Violation> check_reaping_rate(std::uint64_t seed) {
   Simulation& simulation = scenario.simulation();
   const Duration delay = milliseconds(scenario.random().between(60, 120));
   const int far = simulation.node_count() - 1;
-  for (int node = 0; node < far; ++node) {
+  const bool has_slow_disk = scenario.random().chance(1, 2);
+  scenario.set_situation(has_slow_disk ? "a disk is slow" : "a link is long");
+  if (has_slow_disk) simulation.set_disk_delay(far, milliseconds(400));
+  for (int node = 0; node < far && !has_slow_disk; ++node) {
     simulation.network().set_delay(node, far, delay);
     simulation.network().set_delay(far, node, delay);
   }

@@ -1,5 +1,6 @@
 // I41: all nodes lose power, one returns with a wrong clock, and too few of the others return at
 // once to outvote it. No value or lock ends early, and a lock of that time ends after its TTL.
+// What is added to a key that has expired during the outage is refused, or stays.
 #include <algorithm>
 #include <array>
 #include <string>
@@ -15,6 +16,7 @@ namespace {
 
 constexpr Duration kLongTtl = seconds(3600);
 constexpr Duration kShortLockTtl = seconds(12);
+constexpr Duration kOutageTime = seconds(60);
 constexpr int kPowerCutKeyCount = 12;
 constexpr std::array<std::int64_t, 4> kClockErrorsMs{7'200'000, -7'200'000, 400'000'000'000,
                                                      -400'000'000'000};
@@ -32,10 +34,17 @@ class PowerCutRun {
 
   std::vector<Violation> run() {
     for (int i = 0; i < kPowerCutKeyCount; ++i) create("old" + std::to_string(i));
+    const TypedStep expire{StepKind::expire_in, {}, {}, kOutageTime.milliseconds() / 2};
+    for_each_cart([&](const Bytes& bucket, const Bytes& key) {
+      scenario_.start(0, step_write(bucket, key, {{StepKind::add_member, "old"}, expire}));
+    });
     scenario_.finish_all();
     cut_power();
     simulation_.run_for(scenario_.up_to(seconds(5)));
     for (const auto& [bucket, key] : std::vector(values_)) touch(bucket, key);
+    for_each_cart([this](const Bytes& bucket, const Bytes& key) {
+      write(step_write(bucket, key, {{StepKind::add_member, "v"}}));
+    });
     contest(long_locks_);
     for (int i = 0; i < kPowerCutKeyCount; ++i) {
       create("new" + std::to_string(i));
@@ -55,6 +64,19 @@ class PowerCutRun {
   }
 
  private:
+  static void for_each_cart(const std::function<void(const Bytes&, const Bytes&)>& action) {
+    for (const char* bucket : {Scenario::kCrdt, Scenario::kStrong}) {
+      for (int i = 0; i < kPowerCutKeyCount / 2; ++i) action(bucket, "cart" + std::to_string(i));
+    }
+  }
+
+  static WriteOperation step_write(const Bytes& bucket, const Bytes& key,
+                                   ShortList<TypedStep> steps) {
+    WriteOperation write = Scenario::typed_write(key, std::move(steps));
+    write.bucket = bucket;
+    return write;
+  }
+
   void create(const Bytes& key) {
     for (const Bytes& bucket : {Bytes(kDefaultBucket), Bytes(Scenario::kStrong)}) {
       write({.bucket = bucket, .key = key, .value = "v", .ttl = kLongTtl});
@@ -80,6 +102,7 @@ class PowerCutRun {
 
   void cut_power() {
     for (const int node : simulation_.node_hosts()) simulation_.crash(node, true);
+    simulation_.run_for(kOutageTime);
     const std::int64_t error_ms =
         kClockErrorsMs.at(scenario_.random().below(kClockErrorsMs.size()));
     scenario_.set_situation("a clock is off by " + std::to_string(error_ms / 1000) + " s");

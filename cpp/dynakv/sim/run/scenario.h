@@ -81,6 +81,8 @@ std::vector<Violation> check_extended_expiry(std::uint64_t seed);
 std::vector<Violation> check_power_cut(std::uint64_t seed);
 /// I42: while one node is sick, everyday operations succeed.
 std::vector<Violation> check_sick_node(std::uint64_t seed);
+/// I42: a node that is killed during a bulk load fails no put, and delays none for long.
+std::vector<Violation> check_killed_during_load(std::uint64_t seed);
 /// I44: beside slow links, nodes and disks, concurrent updates lose no edit.
 std::vector<Violation> check_concurrent_updates(std::uint64_t seed);
 /// I44: beside the same, no conditional refresh undoes a delete.
@@ -93,7 +95,11 @@ std::vector<Violation> check_consumed_jobs(std::uint64_t seed);
 std::vector<Violation> check_neighbours(std::uint64_t seed);
 /// I47: puts succeed beyond the limits for hints, which are all delivered afterwards.
 std::vector<Violation> check_long_outage(std::uint64_t seed);
-/// I47: over long links, expired keys are reaped as fast as they come.
+/// I47: over long links and beside a slow disk, expired keys are reaped as fast as they come.
 std::vector<Violation> check_reaping_rate(std::uint64_t seed);
+/// I48: under any fault that keeps the disks, a condition has at most one winner.
+std::vector<Violation> check_one_winner(std::uint64_t seed);
+/// I49: during a long outage and on a full disk, expired values free their space.
+std::vector<Violation> check_expired_space(std::uint64_t seed);
 
 }  // namespace dynakv

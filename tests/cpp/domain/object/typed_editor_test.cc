@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "dynakv/base/random.h"
+#include "dynakv/domain/object/expired_values.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_value.h"
@@ -107,6 +108,114 @@ class StaleReplicaTest : public TypedEditorTest {
   std::int64_t expiry() const { return read_typed(b.object, b.wall).expires_at_ms; }
 };
 
+/// Both replicas hold a plain value that was written at 1000 and expires at 2000.
+class StubTest : public TypedEditorTest {
+ protected:
+  StubTest() {
+    a.erasable_until_ms = b.erasable_until_ms = 0;
+    put(a, kLong);
+    exchange();
+    a.wall = b.wall = {1500};
+  }
+  static void put(TypedReplica& replica, BytesView value) {
+    replica.apply(StepKind::put, BytesView(), value);
+    replica.apply(StepKind::expire_at, 2000);
+  }
+
+  const Bytes kLong = Bytes(1000, 'x');
+};
+
+TEST_F(StubTest, IsSmallAndNeverShown) {
+  EXPECT_EQ(free_expired(b.object, {{1999}, 1500}), 0U);
+  EXPECT_EQ(free_expired(b.object, {{2000}, 1500}), 1U);
+  EXPECT_LT(encode_object(b.object).size(), 100U);
+  EXPECT_EQ(free_expired(b.object, {{2000}, 1500}), 0U);
+  b.object.prepare_for_reader({1000});
+  EXPECT_FALSE(ObjectOutline(b.object).has_stubs);
+}
+
+TEST_F(StubTest, GivesWayToTheExtendedValue) {
+  a.apply(StepKind::expire_at, 9000);
+  ASSERT_EQ(free_expired(b.object, {{2000}, 1500}), 1U);
+  exchange();
+  b.wall = {8999};
+  EXPECT_EQ(b.scalar(), kLong);
+}
+
+TEST_F(StubTest, TakesItsValueAlongWhenTheKeyIsDeleted) {
+  a.apply(StepKind::expire_at, 9000);
+  ASSERT_EQ(free_expired(b.object, {{2000}, 1500}), 1U);
+  b.wall = {2000};
+  b.apply(StepKind::clear);
+  exchange();
+  EXPECT_EQ(b.texts(), Texts{});
+}
+
+TEST_F(StubTest, IsNotMadeIfAnUnreachableReplicaMayHoldWhatTheValueReplaced) {
+  put(b, kLong + "second");
+  put(b, kLong + "third");
+  EXPECT_EQ(free_expired(b.object, {{2000}, 1000}), 0U);
+  EXPECT_EQ(free_expired(b.object, {{2000}, 999}), 1U);
+}
+
+TEST_F(StubTest, IsNotMadeOfFieldsOrOfAValueOfUnknownOrigin) {
+  a.apply(StepKind::clear);
+  a.apply(StepKind::put_field, kLong, kLong);
+  a.apply(StepKind::expire_at, 2000);
+  EXPECT_EQ(free_expired(a.object, {{2000}, 0}), 0U);
+  put(a, kLong);
+  EXPECT_EQ(free_expired(a.object, {{2000}, 0}), 0U);
+}
+
+/// Three replicas that write, free and merge at random, while time passes.
+std::array<TypedReplica, 3> replicas_with_stubs(Random& random) {
+  std::array replicas{TypedReplica(1), TypedReplica(2), TypedReplica(3)};
+  for (std::int64_t now = 1000; now < 5000; now += 100) {
+    TypedReplica& replica = replicas.at(random.below(replicas.size()));
+    replica.wall = {now};
+    replica.erasable_until_ms = 0;
+    const std::uint64_t choice = random.below(6);
+    if (choice < 2) replica.apply(StepKind::put, BytesView(), Bytes(20, 'x'));
+    if (choice < 3) replica.apply(StepKind::expire_in, random.between(100, 900));
+    if (choice == 3) replica.apply(StepKind::clear);
+    if (choice == 4) replica.receive(replicas.at(random.below(replicas.size())));
+    if (choice == 5) free_expired(replica.object, {replica.wall});
+  }
+  return replicas;
+}
+
+TEST(StubLawsTest, JoinsAreIdempotentCommutativeAndAssociative) {
+  const auto joined = [](Object left, const Object& right) {
+    left.join(right);
+    return left;
+  };
+  int stub_count = 0;
+  for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
+    Random random(seed);
+    const auto [a, b, c] = replicas_with_stubs(random);
+    stub_count += ObjectOutline(a.object).has_stubs ? 1 : 0;
+    const Object both = joined(a.object, b.object);
+    ASSERT_EQ(both, joined(b.object, a.object)) << "seed " << seed;
+    ASSERT_EQ(both, joined(both, a.object)) << "seed " << seed;
+    ASSERT_EQ(joined(both, c.object), joined(a.object, joined(b.object, c.object)))
+        << "seed " << seed;
+  }
+  EXPECT_GT(stub_count, 100);
+}
+
+TEST_F(StaleReplicaTest, ADisputedDeadlineAllowsOnlyPutsAndDeletes) {
+  b.wall = {1500, 500};
+  for (const StepKind kind : {StepKind::put_field, StepKind::remove_field, StepKind::expire_in}) {
+    EXPECT_EQ(b.error_of({.steps = {{kind, "old", "v", 1}}}), ErrorCode::quorum_unavailable);
+  }
+  const TypedStep put{StepKind::put, {}, "v"};
+  EXPECT_EQ(b.error_of({.steps = {put, {StepKind::expire_at, {}, {}, 2000}}}),
+            ErrorCode::quorum_unavailable);
+  EXPECT_TRUE(b.try_apply({.steps = {put, {StepKind::expire_in, {}, {}, 1}}}));
+  a.wall = {1500, 499};
+  EXPECT_EQ(a.apply(StepKind::put_field, "new", "v"), 1);
+}
+
 TEST_F(StaleReplicaTest, HiddenEntriesReturnWithTheirExtension) {
   a.apply(StepKind::expire_at, 3000);
   EXPECT_EQ(b.apply(StepKind::expire_in, 10), 0);
@@ -182,7 +291,7 @@ TEST_F(StaleReplicaTest, OnlyWhatAllOwnersFoundExpiredIsErased) {
   b.apply(StepKind::put_field, "new", "v");
   EXPECT_EQ(b.object.siblings().size(), 4U);
   Object reaped = b.object;
-  EXPECT_EQ(drop_lapsed_entries(reaped), 3U);
+  EXPECT_EQ(drop_hidden_entries(reaped), 3U);
   b.erasable_until_ms = 2000;
   b.apply(StepKind::remove_field, "absent");
   EXPECT_EQ(b.object.siblings(), reaped.siblings());

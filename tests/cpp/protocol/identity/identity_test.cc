@@ -76,6 +76,22 @@ TEST(Identity, ADirectoryFromBeforeVotesIsTakenUp) {
   EXPECT_TRUE(cluster.core(0).is_ready());
 }
 
+TEST(Identity, ARaisedFormatOpensAndStaysRaised) {
+  CoreCluster cluster(3);
+  const auto stored = [&] {
+    return cluster.node(0).store->written(Space::node_state).at(Bytes(kIdentityKey));
+  };
+  cluster.crash(0);
+  Bytes record = stored();
+  record.front() = 5;
+  cluster.node(0).store->put(Space::node_state, kIdentityKey, record);
+  cluster.start(0, 1);
+  cluster.connect(0);
+  EXPECT_TRUE(cluster.core(0).is_ready());
+  EXPECT_NE(stored(), record);
+  EXPECT_EQ(stored().front(), 5);
+}
+
 TEST(Identity, I4PowerLossMintsNewActors) {
   CoreCluster cluster(3);
   const int i = coordinator_of(cluster, "k");

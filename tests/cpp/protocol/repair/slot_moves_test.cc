@@ -252,6 +252,32 @@ TEST_F(SlotMovesTest, SlotsThatTheirOwnersHoldAreLetGoWhole) {
   expect_in_place();
 }
 
+TEST_F(SlotMovesTest, ObjectsThatWereOverwrittenSinceTheMoveAreLetGoInPages) {
+  bool may_ask = false;
+  int copies_asked = 0;
+  cluster_.filter = [&](const NodeId&, const NodeId&, const Message& message) {
+    if (RequestIds::waiter_of(message.id) != Waiter::handover) return true;
+    copies_asked += may_ask && holds_alternative<ReplicaGet>(message.body) ? 1 : 0;
+    return may_ask;
+  };
+  begin_move();
+  for (int i = 0; i < 300 && layout().move.stage != MoveStage::settled; ++i) {
+    cluster_.advance(milliseconds(100));
+  }
+  ASSERT_EQ(layout().move.stage, MoveStage::settled);
+  for (int i = 0; i < kKeys; ++i) {
+    WriteOperation write = CoreCluster::put_of(key(i), "v" + std::to_string(i));
+    write.precondition = Precondition::overwrite;
+    EXPECT_FALSE(CoreCluster::error_of(cluster_.finish(cluster_.begin_write(0, write))));
+  }
+  ASSERT_EQ(cluster_.counter(0, "leftovers"), 1U);
+  may_ask = true;
+  let_move_end();
+  EXPECT_EQ(copies_asked, 0);
+  expect_in_place();
+  expect_readable();
+}
+
 // Or each late answer would begin the next pass at once, and that one would ask again.
 TEST_F(SlotMovesTest, ALateAnswerBeginsNothing) {
   std::optional<CoreCluster::Envelope> first;

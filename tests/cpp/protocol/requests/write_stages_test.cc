@@ -164,7 +164,7 @@ TEST_F(WriteStages, TheCoordinatorKeepsTheHintWhenNoFallbackIsLeft) {
   EXPECT_EQ(receivers<HintPut>(), std::vector{kFallbackNode});
   EXPECT_FALSE(copies.has_fallbacks_left(write.route));
   EXPECT_EQ(shared.hinted_count, 2U);
-  EXPECT_TRUE(copies.failure(write.route, true).in_doubt);
+  EXPECT_TRUE(copies.failure(write, true).in_doubt);
 }
 
 }  // namespace

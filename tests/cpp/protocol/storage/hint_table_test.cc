@@ -48,12 +48,14 @@ class HintAge : public ::testing::Test {
   std::uint64_t counter = 0;
 };
 
-TEST_F(HintAge, IsNoLimitForAQuorumWhileTheDiskHasAmpleRoom) {
+TEST_F(HintAge, IsNoLimitForAQuorumUntilTheDiskIsNearlyFull) {
   ASSERT_TRUE(keep("first"));
   pass(options.age_max + seconds(60));
   EXPECT_FALSE(keep("optional"));
   EXPECT_TRUE(keep("needed", HintNeed::for_quorum));
-  store.set_condition(StoreCondition::healthy, {.headroom_percent = 99});
+  store.set_condition(StoreCondition::healthy, {.headroom_percent = 25});
+  EXPECT_TRUE(keep("still needed", HintNeed::for_quorum));
+  store.set_condition(StoreCondition::healthy, {.headroom_percent = 24});
   EXPECT_FALSE(keep("too much", HintNeed::for_quorum));
 }
 

@@ -6,6 +6,7 @@
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/result.h"
+#include "dynakv/domain/object/dot.h"
 #include "dynakv/protocol/messages/client/explain.h"
 #include "dynakv/protocol/messages/client/node_error.h"
 
@@ -28,6 +29,8 @@ struct ErrorReply {
   bool is_decided = false;
   /// With an `object`: see GetReply::time_ms.
   std::int64_t time_ms = 0;
+  /// Of a conditional put that was stored beside a rival and has not won (I48): its value.
+  Dot losing_dot;
 };
 
 }  // namespace dynakv

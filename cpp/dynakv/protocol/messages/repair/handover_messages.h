@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "dynakv/base/hash.h"
+#include "dynakv/domain/object/object.h"
 #include "dynakv/protocol/messages/envelope.h"
 
 namespace dynakv {
@@ -16,10 +17,23 @@ struct SlotCopies {
   Hash128 digest;
 };
 
-/// A former owner asks the present ones: do you hold the very same? Then it can forget them.
+/// One object without its values.
+struct ObjectVersion {
+  Bytes store_key;
+  Hash128 digest;
+  ObjectKind kind = ObjectKind::siblings;
+  Context context;
+  /// Of a register.
+  HybridTime written_at;
+};
+
+/// A former owner asks the present ones whether they hold its replicas, so that it can erase them.
+/// Only one of the lists is used.
 struct HandoverRequest {
   LayoutStamp layout;
   std::vector<SlotCopies> copies;
+  /// In the order of their keys. An owner may also hold a later version.
+  std::vector<ObjectVersion> objects;
 };
 
 struct HandoverReply {

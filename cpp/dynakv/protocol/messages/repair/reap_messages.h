@@ -24,6 +24,10 @@ struct ReapItem {
   /// Of the object.
   Context context;
   bool lives_on = false;
+  /// Set instead of the three above for an expired `crdt` key, while a full owner may refuse the
+  /// repair that would make its copies equal. If all copies had expired by this Unix time, their
+  /// entries become stubs. A tombstone could remove a deadline, and leave another copy's entries.
+  std::int64_t expired_by_ms = 0;
 };
 
 /// The first owner of some keys asks every member, itself included, to let their tombstones be

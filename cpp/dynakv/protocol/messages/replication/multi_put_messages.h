@@ -10,6 +10,7 @@
 #include "dynakv/base/types.h"
 #include "dynakv/protocol/messages/envelope.h"
 #include "dynakv/protocol/messages/progress.h"
+#include "dynakv/protocol/messages/replication/rivalry.h"
 
 namespace dynakv {
 
@@ -22,6 +23,7 @@ struct BatchedPut {
   ShortBytes bucket;
   ShortBytes key;
   Bytes object;
+  Bytes premise;
 };
 
 /// Means the same as a ReplicaPut for each entry. The message has the ID of the first.
@@ -34,6 +36,7 @@ struct ReplicaMultiPut {
 struct BatchedAck {
   RequestId id{};
   std::uint64_t highest_counter = 0;
+  Rivalry rivalry = Rivalry::none;
 };
 
 /// Means the same as a ReplicaPutReply for each entry. A write that has failed, or had to wait for

@@ -12,6 +12,7 @@
 #include "dynakv/domain/object/context.h"
 #include "dynakv/protocol/messages/envelope.h"
 #include "dynakv/protocol/messages/progress.h"
+#include "dynakv/protocol/messages/replication/rivalry.h"
 
 namespace dynakv {
 
@@ -39,6 +40,8 @@ struct ReplicaPut {
   ActorId actor{};
   /// The sender's step that this message depends on; its last synced one, if the message is early.
   Progress progress;
+  /// encode_premise() of a conditional write; otherwise empty.
+  Bytes premise;
 };
 
 /// The sender has synced this step (ProgressNotifier). It is not answered.
@@ -79,6 +82,7 @@ struct ReplicaPutReply {
   /// The replica's step that stored it. So a coordinator that counts the acknowledgement knows how
   /// far the replica had got.
   Progress progress;
+  Rivalry rivalry = Rivalry::none;
 };
 
 struct ReplicaError {

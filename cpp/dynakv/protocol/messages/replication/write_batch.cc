@@ -12,7 +12,7 @@ constexpr std::size_t kBatchCapacity = 32;
 
 void append_put(ReplicaMultiPut& batch, RequestId id, ReplicaPut&& put) {
   batch.puts.push_back({id, put.actor, std::move(put.envelope.bucket), std::move(put.envelope.key),
-                        std::move(put.object)});
+                        std::move(put.object), std::move(put.premise)});
 }
 
 }  // namespace
@@ -41,7 +41,8 @@ Message alone(const ReplicaMultiPut& of, BatchedPut put) {
   return {put.id, ReplicaPut{{std::move(put.bucket), std::move(put.key), of.layout},
                              std::move(put.object),
                              put.actor,
-                             of.progress}};
+                             of.progress,
+                             std::move(put.premise)}};
 }
 
 std::vector<Message> split_batch(const ReplicaMultiPut& batch) {

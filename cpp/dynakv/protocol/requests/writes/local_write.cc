@@ -180,13 +180,18 @@ Result<Bytes> LocalWrite::apply_as_owner(Now now, const Input& input) {
   needs_->actors.check_against(slot, object.context());
   if (base_) needs_->actors.check_against(slot, base_->found.context());
   const auto next_dot = [&] { return next_dot_of(slot, object.context()); };
-  if (const Status added = add_event(now, input, next_dot, object); !added) {
+  std::optional<Premise> premise;
+  if (const Status added = add_event(now, input, next_dot, object, premise); !added) {
     return fail(added.error());
   }
   // A merged object may also be ahead of this node's actor.
   if (dot_.counter == 0) needs_->actors.check_against(slot, object.context());
   DYNAKV_CHECK(valueless.empty() || object.siblings().empty());
   Bytes encoded = encode_object(object);
+  if (premise) {
+    premise->own = dot_;
+    vote_ = std::make_unique<ConditionVote>(*premise, encoded);
+  }
   // A delete of an absent key by a writer that had seen nothing leaves no state.
   if (!object.is_absent()) needs_->objects.save(place, object, encoded);
   actor_ = needs_->actors.actor_of(slot);
@@ -209,8 +214,8 @@ Result<Context> LocalWrite::check_condition(Now now, const Input& input, const B
   return seen;
 }
 
-Status LocalWrite::add_event(Now now, const Input& input, const DotSource& next_dot,
-                             Object& object) {
+Status LocalWrite::add_event(Now now, const Input& input, const DotSource& next_dot, Object& object,
+                             std::optional<Premise>& premise) {
   WriteRequest& request = input.request;
   const std::unique_ptr<Base> base = std::move(base_);
   const bool overfills = base && is_full(needs_->objects.store()) &&
@@ -219,6 +224,7 @@ Status LocalWrite::add_event(Now now, const Input& input, const DotSource& next_
   if (base) object.join(base->found);
   const Result<bool> is_adopted = try_adopt(input, object);
   if (!is_adopted) return fail(is_adopted.error());
+  if (needs_vote(request, written_kind_)) premise = premise_of(request, object, *is_adopted);
   if (*is_adopted) {
     count_siblings(input, object);
     return overfills ? check_space(input, true) : Status();
@@ -296,12 +302,15 @@ Result<Bytes> LocalWrite::apply_as_fallback(Now now, const Input& input) {
     const Result<bool> applied = operate(now, input, next_dot, draft->object);
     if (!applied) return fail(applied.error());
     if (!*applied) return Bytes();
-  } else if (const Status added = add_event(now, input, next_dot, draft->object); !added) {
-    return fail(added.error());
+  } else {
+    std::optional<Premise> premise;
+    const Status added = add_event(now, input, next_dot, draft->object, premise);
+    if (!added) return fail(added.error());
+    DYNAKV_CHECK(!premise);
   }
   Bytes encoded = encode_object(draft->object);
   written_ = std::make_unique<Object>(draft->object);
-  needs_->hints.save(std::move(*draft));
+  needs_->hints.save(now, *draft);
   return encoded;
 }
 

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "dynakv/base/result.h"
@@ -17,6 +18,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/operations/operation_runner.h"
+#include "dynakv/protocol/requests/writes/condition_vote.h"
 #include "dynakv/protocol/requests/writes/earlier_attempts.h"
 #include "dynakv/protocol/requests/writes/write_event.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -84,6 +86,8 @@ class LocalWrite {
   const NodeId& hinted_for() const { return hinted_for_; }
   /// The slot's actor at the time of an owner's write.
   ActorId actor() const { return actor_; }
+  /// Null unless the write is stored and needs_vote().
+  ConditionVote* vote() const { return vote_.get(); }
   /// For the write's next attempt.
   StoredAttempt stored() const { return {dot_, stamp_, added_count_}; }
 
@@ -104,7 +108,9 @@ class LocalWrite {
   Result<Bytes> apply_as_fallback(Now now, const Input& input);
   Result<Bytes> operate_as_owner(Now now, const Input& input);
   /// Applies a put, delete or merge to the object, and fills in the reply.
-  Status add_event(Now now, const Input& input, const DotSource& next_dot, Object& object);
+  /// Sets `premise` if the write needs_vote().
+  Status add_event(Now now, const Input& input, const DotSource& next_dot, Object& object,
+                   std::optional<Premise>& premise);
   /// The same for a typed write. False if it has no effects.
   Result<bool> operate(Now now, const Input& input, const DotSource& next_dot, Object& object);
   /// The fast path of apply_as_owner(). REQUIRES: replaces_all().
@@ -132,6 +138,7 @@ class LocalWrite {
   ActorId actor_{};
   std::unique_ptr<Base> base_;
   std::unique_ptr<EncodedBase> encoded_base_;
+  std::unique_ptr<ConditionVote> vote_;
   Dot dot_;
   /// A register's timestamp after this write. A replica with an older one lacks the write.
   HybridTime stamp_;

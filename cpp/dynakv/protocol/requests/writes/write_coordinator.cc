@@ -201,8 +201,9 @@ void WriteCoordinator::handle_message(Now now, const Origin& from, const Replica
 
 void WriteCoordinator::handle_message(Now now, const Origin& from,
                                       const ReplicaMultiPutReply& reply, Outbox& out) {
-  for (const auto& [id, highest_counter] : reply.acks) {
-    handle_message(now, {from.node, id}, ReplicaPutReply{highest_counter, reply.progress}, out);
+  for (const auto& [id, highest_counter, rivalry] : reply.acks) {
+    handle_message(now, {from.node, id}, ReplicaPutReply{highest_counter, reply.progress, rivalry},
+                   out);
   }
 }
 
@@ -341,7 +342,7 @@ void WriteCoordinator::look_after(Now now, Flights::iterator at, Outbox& out) {
   const bool is_over = flight.deadline() <= now.steady;
   if (is_over && !flight.is_replied()) {
     sometimes(Sometimes::write_timed_out);
-    reply(now, flight, flight.copies.failure(flight.write.route, true), out);
+    reply(now, flight, flight.copies.failure(flight.write, true), out);
   }
   announce_dot(flight, out);
   // Only a client that waits needs a stand-in for an owner that is slow.
@@ -378,7 +379,7 @@ void WriteCoordinator::end(Now now, Flights::iterator at, Outbox& out) {
     return in_flight_.erase(at);
   }
   if (!flight.is_replied()) {
-    reply(now, flight, flight.copies.failure(flight.write.route, true), out);
+    reply(now, flight, flight.copies.failure(flight.write, true), out);
   }
   settle_here(now, at);
 }
@@ -393,7 +394,7 @@ void WriteCoordinator::stop(Now now, Outbox& out) {
 void WriteCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
   if (!flight.is_replied()) {
-    switch (flight.copies.progress().state()) {
+    switch (flight.copies.state(flight.write)) {
       case QuorumState::waiting:
         return;
       case QuorumState::met:
@@ -401,7 +402,7 @@ void WriteCoordinator::advance(Now now, Flights::iterator at, Outbox& out) {
         break;
       case QuorumState::failed:
         sometimes(Sometimes::write_failed_short_of_quorum);
-        reply(now, flight, flight.copies.failure(flight.write.route, false), out);
+        reply(now, flight, flight.copies.failure(flight.write, false), out);
         break;
     }
   }

@@ -2,7 +2,8 @@
 //
 // It takes each write through its stages, keeps its deadline, and replies: the plan (WritePlanner),
 // a quorum read if it needs one (PriorRead), the join into this node's copy (LocalWrite), and the
-// other copies (WriteCopies). The reply follows W durable acknowledgements of distinct nodes.
+// other copies (WriteCopies). The reply follows W durable acknowledgements of distinct nodes, and
+// the ConditionVote of a conditional write.
 //
 // It stays with a write until each owner has it or some node keeps it for them, and before its
 // process ends properly (B45). An owner that is only behind gets the time it needs once the client

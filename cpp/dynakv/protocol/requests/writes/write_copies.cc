@@ -23,8 +23,14 @@ void WriteCopies::send(Now now, PendingWrite& write, QuorumSize w, Bytes&& objec
     copies_.add_stand_in(self(), local.hinted_for());
     ++shared_->hinted_count;
   }
+  ConditionVote* const vote = local.vote();
+  if (vote != nullptr) vote->begin(write.route, w, self());
   // Counts for nothing when the slot has moved away from here.
   if (copies_.add_held(self())) {
+    if (vote != nullptr) {
+      const bool counts = shared_->identity.copy_counts(write.key().bucket, write.route.slot());
+      vote->add(write.route, self(), counts ? Rivalry::none : Rivalry::unknown);
+    }
     write.explain.note(now.steady, local.is_owner() ? ExplainKind::acked : ExplainKind::hint_stored,
                        self(), local.hinted_for());
   }
@@ -71,6 +77,7 @@ bool WriteCopies::add_acknowledgement(Now now, PendingWrite& write, const NodeId
   note_relayed(now.steady, from);
   const std::size_t hints_before = copies_.hinted().size();
   if (!copies_.add_held(from)) return false;
+  if (ConditionVote* vote = write.local.vote()) vote->add(write.route, from, reply.rivalry);
   const auto& hinted = copies_.hinted();
   const bool is_hint = hinted.size() > hints_before;
   write.explain.note(now.steady, is_hint ? ExplainKind::hint_stored : ExplainKind::acked, from,
@@ -113,15 +120,18 @@ void WriteCopies::describe(WriteReply& reply) const {
   sometimes(Sometimes::write_met_despite_failures, !node_errors_.empty());
 }
 
-ErrorReply WriteCopies::failure(const Route& route, bool timed_out) const {
+ErrorReply WriteCopies::failure(const PendingWrite& write, bool timed_out) const {
   ErrorReply error = quorum_not_met(copies_, timed_out, node_errors_);
-  error.alive = static_cast<std::uint16_t>(shared_->peers.usable_count(route.owners, self()));
+  error.alive = static_cast<std::uint16_t>(shared_->peers.usable_count(write.route.owners, self()));
+  if (const ConditionVote* vote = write.local.vote()) vote->explain(error);
   return error;
 }
 
 ReplicaPut WriteCopies::put_of(const PendingWrite& write, Bytes&& object) const {
-  return {write.envelope(), std::move(object), write.local.actor(),
-          shared_->identity.promise_step()};
+  ReplicaPut put{write.envelope(), std::move(object), write.local.actor(),
+                 shared_->identity.promise_step()};
+  if (const ConditionVote* vote = write.local.vote()) put.premise = vote->premise();
+  return put;
 }
 
 HintPut WriteCopies::hint_of(const PendingWrite& write, const NodeId& owner, Bytes&& object) const {

@@ -62,12 +62,19 @@ class WriteCopies {
   /// The owner is in another datacenter, and its answer is not overdue. See SendWindows.
   bool is_in_transit(Instant now, const Origin& copy, Duration timeout) const;
   const Replication& progress() const { return copies_; }
+  /// Of the quorum and, if the write has one, of its vote.
+  QuorumState state(const PendingWrite& write) const {
+    const QuorumState held = copies_.state();
+    if (write.local.vote() == nullptr || held == QuorumState::failed) return held;
+    const QuorumState vote = write.local.vote()->state(copies_);
+    return vote == QuorumState::met ? held : vote;
+  }
   bool has_fallbacks_left(const Route& route) const {
     return fallbacks_used_ < route.fallbacks.size();
   }
   /// Fills in who holds the write. REQUIRES: the quorum is met.
   void describe(WriteReply& reply) const;
-  ErrorReply failure(const Route& route, bool timed_out) const;
+  ErrorReply failure(const PendingWrite& write, bool timed_out) const;
 
  private:
   struct DistantCopy {

@@ -2,12 +2,32 @@
 
 #include <utility>
 
+#include "dynakv/domain/object/typed_operation.h"
+#include "dynakv/protocol/config/canary.h"
 #include "dynakv/protocol/config/sometimes.h"
+#include "dynakv/protocol/requests/writes/condition_vote.h"
 #include "dynakv/protocol/requests/writes/typed_write.h"
 #include "dynakv/protocol/routing/request_error.h"
 #include "dynakv/protocol/routing/request_parameters.h"
 
 namespace dynakv {
+namespace {
+
+/// Makes the write quorum include the owners that a ConditionVote needs. Returns its size.
+QuorumSize raise_to_majority(WriteRequest& request, Route& route) {
+  const int n = route.bucket.n;
+  const QuorumSize w = w_of(request, route.bucket);
+  const bool is_larger = !w.is_by_datacenter() && w.count_of(n) > n / 2 + 1;
+  if (is_larger || canary(Canary::fallback_counts_as_owner)) return w;
+  if (!w.is_by_datacenter() && w.count_of(n) <= n / 2) {
+    request.w = QuorumSize::majority();
+  }
+  request.head.mode = QuorumMode::strict;
+  route.is_sloppy = false;
+  return w_of(request, route.bucket);
+}
+
+}  // namespace
 
 bool needs_no_replica(const WriteRequest& request, const Route& route) {
   if (is_typed_write(request, route.bucket.kind)) return dependence_of(request) == Dependence::none;
@@ -20,13 +40,18 @@ std::variant<WritePlan, ErrorReply> WritePlanner::plan(Now now, WriteRequest& re
   const BucketProperties& bucket = route.bucket;
   QuorumSize w = w_of(request, bucket);
   if (const auto fits = w.resolve(bucket.n); !fits) return refused(fits.error());
+  if (now.wall.is_disputed(request.expires_at_ms)) return refused(disputed_expiry_error());
   TypedRead read{r_of(request, bucket)};
   const bool is_typed = is_typed_write(request, bucket.kind);
   if (is_typed) {
     read = plan_typed_write(request, route);
     w = w_of(request, bucket);
+    // Its timestamp may be too early for a deadline that only the other owners know.
+    if (now.wall.uncertainty_ms != 0) read.is_best_effort = read.is_blind = false;
   } else if (is_operation(request.kind)) {
     return refused(not_typed_error(request.head.bucket, bucket.kind));
+  } else if (needs_vote(request, bucket.kind)) {
+    w = raise_to_majority(request, route);
   } else if (request.accepts_one_owner && route.is_sloppy && !needs_owners(read.r)) {
     read.is_best_effort = true;
     read.is_blind = needs_no_replica(request, route);

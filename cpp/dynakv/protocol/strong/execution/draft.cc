@@ -7,6 +7,7 @@
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/check.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/typed_value.h"
 #include "dynakv/domain/strong/container_header.h"
 #include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -113,7 +114,7 @@ void Draft::begin_operation() {
   undo_.clear();
   earlier_ = nullptr;
   stamp_ = 0;
-  is_exhausted_ = has_woken_waiter_ = false;
+  is_exhausted_ = has_woken_waiter_ = has_disputed_write_ = false;
   start_ = {record_count_++, read_bytes_ + written_bytes_, effect_bytes_, changed_.size()};
   may_suspend_ = was_suspended_;
   slice_end_ = work() + uncounted_work_ + options().slice_work;
@@ -221,6 +222,10 @@ void Draft::put(BytesView name, Object entries) {
   Value value{0, std::move(entries)};
   if (!get(name).exists() && !value.exists()) return;
   if (value.exists()) value.version = stamp();
+  if (now_.wall.uncertainty_ms != 0 &&
+      now_.wall.is_disputed(EntryTable(value.entries).deadline_ms())) {
+    has_disputed_write_ = true;
+  }
   replace(name, std::move(value), Undoing::with_operation);
 }
 

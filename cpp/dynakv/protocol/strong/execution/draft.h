@@ -68,6 +68,8 @@ class Draft final : public Records {
   void allow_suspension() { may_suspend_ = source_.fiber != nullptr; }
   bool was_suspended() const { return was_suspended_; }
   bool has_operation_written() const { return !undo_.empty(); }
+  /// The present operation has stored a value that has expired by some clocks only.
+  bool has_disputed_write() const { return has_disputed_write_; }
   /// It is told each key that is written, and returns whether an operation waits for that key.
   void observe_keys(std::function<bool(BytesView key)> observer) {
     key_observer_ = std::move(observer);
@@ -182,6 +184,7 @@ class Draft final : public Records {
   std::uint64_t container_count_ = 0;
   std::function<bool(BytesView key)> key_observer_;
   bool has_woken_waiter_ = false;
+  bool has_disputed_write_ = false;
   bool is_sweeping_ = false;
   bool is_exhausted_ = false;
   bool may_suspend_ = false;

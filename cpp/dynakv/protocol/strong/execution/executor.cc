@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "dynakv/domain/canary.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/config/strong_sometimes.h"
 #include "dynakv/protocol/containers/key_table.h"
@@ -80,6 +81,9 @@ std::optional<Body> Executor::write(const WriteRequest& request, const Turn& tur
   if (outcome && turn.may_wait && !awaited_keys_.empty()) return std::nullopt;
   if (outcome && request.is_read_only && draft_.has_operation_written())
     outcome = read_only_error();
+  if (outcome && draft_.has_disputed_write() && !canary(DomainCanary::disputed_deadline_is_used)) {
+    outcome = fail(disputed_expiry_error());
+  }
   if (outcome && draft_.has_operation_written()) {
     if (const Status fits = check_size(*outcome); !fits) outcome = fail(fits.error());
   }
@@ -87,7 +91,9 @@ std::optional<Body> Executor::write(const WriteRequest& request, const Turn& tur
     draft_.roll_back(0);
     const ErrorCode code = outcome.error().code;
     if (code == ErrorCode::condition_failed && turn.may_wait) return std::nullopt;
-    if (code == ErrorCode::disk_full) return refused(outcome.error());
+    if (code == ErrorCode::disk_full || code == ErrorCode::quorum_unavailable) {
+      return refused(outcome.error());
+    }
   }
   const bool is_retry = ticket.is_retry && !canary(StrongCanary::failed_retry_has_no_receipt);
   if (has_ticket && (draft_.has_operation_written() || has_changed_lock_ || is_retry)) {
