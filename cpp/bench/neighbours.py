@@ -32,11 +32,14 @@ class Neighbour(NamedTuple):
     clients: int
     tasks: int = 1
     """Of each client."""
+    size: int = LARGE_BYTES
 
 
 NEIGHBOURS = (
     Neighbour("none", "", 0),
     Neighbour("bulk puts", "bulk", 4),
+    Neighbour("48 writers of 60 KB", "write", 48, size=60_000),
+    Neighbour("48 writers of 1 MiB", "write", 48, size=1 << 20),
     Neighbour("4 writers of 8 MiB", "write", 4),
     Neighbour("16 writers of 8 MiB", "write", 16),
     Neighbour("16 readers of 8 MiB", "read", 16),
@@ -46,7 +49,7 @@ NEIGHBOURS = (
 
 async def _disturb(addresses: list[str], neighbour: Neighbour, seconds: float) -> Counter[str]:
     outcomes: Counter[str] = Counter()
-    numbers, large = itertools.count(), os.urandom(LARGE_BYTES)
+    numbers, large = itertools.count(), os.urandom(neighbour.size)
 
     async def request(bucket: dynakv.AsyncBucket[bytes]) -> None:
         number = next(numbers)

@@ -7,13 +7,15 @@
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/client/error_reply.h"
 #include "dynakv/protocol/messages/client/get_request.h"
+#include "dynakv/protocol/messages/client/write_request.h"
 #include "dynakv/protocol/messages/membership/health_messages.h"
 
 namespace dynakv {
 namespace {
 
 bool answers_probe(const Body& body) {
-  return holds_alternative<StatusReply>(body) || holds_alternative<ClockReading>(body);
+  return holds_alternative<StatusReply>(body) || holds_alternative<HealthReport>(body) ||
+         holds_alternative<TransferNotice>(body);
 }
 
 }  // namespace
@@ -108,8 +110,20 @@ void Links::run_timers(Instant now) {
 
 void Links::grant_turns(Instant now) {
   while (const auto connection = turns_.take_granted(now)) {
-    transport_.set_reading_paused(*connection, false);
+    resume(*links_.at(to_number(*connection)));
   }
+}
+
+void Links::resume(Link& link) {
+  while (!link.held.empty()) {
+    if (await_turn_for(link, link.held.front())) return;
+    Message message = std::move(link.held.front());
+    link.held.pop_front();
+    handler_.note_input();
+    if (!handle_message(link, std::move(message))) return;
+  }
+  count_input(link, link.reader.kept_bytes());
+  if (!await_turn(link)) transport_.set_reading_paused(link.connection, false);
 }
 
 Instant Links::next_timer() const {
@@ -150,7 +164,11 @@ void Links::handle_bytes(ConnectionId connection, BytesView bytes) {
     if (ahead_.size() > 1) handler_.expect(ahead_);
     const bool is_there = std::ranges::all_of(ahead_, [&](Message& message) {
       ++counters_.messages_received;
-      return handle_message(link, std::move(message));
+      if (link.held.empty() && !await_turn_for(link, message)) {
+        return handle_message(link, std::move(message));
+      }
+      link.held.push_back(std::move(message));
+      return true;
     });
     ahead_.clear();
     if (!is_there) return;
@@ -175,25 +193,44 @@ Result<bool> Links::read_ahead(Link& link) {
 }
 
 void Links::end_input(Link& link) {
-  count_input(link, link.reader.kept_bytes());
+  std::size_t bytes = link.reader.kept_bytes();
+  for (const Message& message : link.held) bytes += sizeof(Message) + message_bytes(message.body);
+  count_input(link, bytes);
   for (const RequestId id : link.reader.take_refused()) {
     handler_.handle_message_skipped(link.peer(), id);
   }
   if (link.input_bytes == 0) return link.notice_at.reset();
-  if (link.is_client) {
-    await_turn(link);
-  } else {
+  if (!link.is_client) {
     turns_.note_peer_input(handler_.link_now().steady, link.input_bytes);
+  } else if (link.held.empty()) {
+    await_turn(link);
   }
   announce_transfer(link);
 }
 
-void Links::await_turn(Link& link) {
+bool Links::await_turn(Link& link, const FrameReader::Unfinished& message) {
   const Instant now = handler_.link_now().steady;
-  const auto message = link.reader.unfinished();
-  if (!message || !turns_.must_wait(now, link.connection, *message, link.input_bytes)) return;
+  if (!turns_.must_wait(now, link.connection, message, link.input_bytes)) return false;
   transport_.set_reading_paused(link.connection, true);
   turns_notice_at_ = std::min(turns_notice_at_, now + TransferNotice::kFirstAfter);
+  return true;
+}
+
+bool Links::await_turn_for(Link& link, const Message& message) {
+  const auto* write = link.is_client ? get_if<WriteRequest>(&message.body) : nullptr;
+  // A larger one has had its turn while it arrived.
+  if (write == nullptr || write->value.size() < kLargeRequestBytes ||
+      write->value.size() >= kPartBytes) {
+    return false;
+  }
+  return await_turn(link, {message.id, write->value.size()});
+}
+
+bool Links::await_turn(Link& link) {
+  const auto message = link.reader.unfinished();
+  // It may be a probe, whose reply would not end its turn. A write gets one once it is whole.
+  if (!message || (message->length != 0 && message->length < 2 * kProbePaddingBytes)) return false;
+  return await_turn(link, *message);
 }
 
 void Links::announce_transfer(Link& link) {

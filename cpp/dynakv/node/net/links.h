@@ -21,6 +21,7 @@
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <span>
@@ -201,6 +202,8 @@ class Links final : private TransportHandler, private DialledLinks {
     ClientProof proof;
     /// Its part of all unfinished messages.
     std::size_t input_bytes = 0;
+    /// Messages that have arrived whole. The first one waits for its turn.
+    std::list<Message> held;
     /// While its reads keep ending inside a message: when the next TransferNotice is due.
     std::optional<Instant> notice_at;
   };
@@ -226,7 +229,13 @@ class Links final : private TransportHandler, private DialledLinks {
   /// Its input was read to the end.
   void end_input(Link& link);
   void announce_transfer(Link& link);
-  void await_turn(Link& link);
+  /// Each returns whether the connection is left unread until it has a turn: for this message, for
+  /// one that has arrived, or for the one that is arriving.
+  bool await_turn(Link& link, const FrameReader::Unfinished& message);
+  bool await_turn_for(Link& link, const Message& message);
+  bool await_turn(Link& link);
+  /// Handles the held messages, as far as they have turns, and reads on behind the last one.
+  void resume(Link& link);
   void count_input(Link& link, std::size_t bytes) {
     input_bytes_ += bytes - std::exchange(link.input_bytes, bytes);
   }

@@ -10,14 +10,18 @@ bool UploadTurns::must_wait(Instant now, ConnectionId connection,
   if (!is_in_parts && message.length < kLargeRequestBytes) return false;
   Sender& sender = senders_[connection];
   if (line_.contains({sender.finish, connection})) return true;
-  if (std::exchange(sender.request, message.id) == message.id) {
+  if (std::exchange(is_in_parts ? sender.parts_request : sender.request, message.id) ==
+      message.id) {
     if (is_in_parts) sender.parts_bytes = kept_bytes;
     return false;
   }
+  sender.request = message.id;
   const std::size_t guess =
       sender.parts_bytes != 0 ? sender.parts_bytes : AdmissionOptions().value_bytes_max;
   sender.bytes = is_in_parts ? std::max(guess, kFrameBodyBytesMax) : message.length;
-  if (sender.bytes >= kHugeMessageBytes) sender.is_bystander_from = now + kHugeSenderTime;
+  const Duration sent_for = kSenderTimePerKib * static_cast<std::int64_t>(sender.bytes >> 10);
+  sender.is_bystander_from =
+      std::min(std::max(sender.is_bystander_from, now) + sent_for, now + kSenderTime);
   sender.finish = std::max(sender.finish, served_) + sender.bytes;
   if (line_.empty() && has_room_for(now, sender.bytes)) {
     grant(now, connection);
@@ -36,35 +40,53 @@ bool UploadTurns::follow(Instant now, ConnectionId connection, const UploadProgr
   if (has_waited_long(connection) && (!is_large || senders_.at(connection).request != request)) {
     long_waits_.erase(connection);
   }
-  std::erase_if(turns_, [&](const Turn& turn) {
-    return turn.connection == connection &&
-           (is_large ? turn.request != request : !progress.is_serving);
-  });
+  if (!is_large && progress.is_serving) note_if_bystander(now, connection);
+  auto turn = turns_.lower_bound({connection, {}});
+  while (turn != turns_.end() && turn->first.first == connection) {
+    const bool has_ended = is_large ? turn->first.second != request : !progress.is_serving;
+    turn = has_ended ? end_turn(now, turn) : std::next(turn);
+  }
   const std::size_t length = progress.is_size_known ? progress.bytes : 0;
   return is_large && must_wait(now, connection, {request, length}, progress.bytes);
 }
 
+UploadTurns::Turns::iterator UploadTurns::end_turn(Instant now, Turns::iterator turn) {
+  const auto& [bytes, granted_at, spare_time_before] = turn->second;
+  const Duration took = std::min(now - granted_at, kLease);
+  window_.note_turn(now, bytes, took, std::max(took - (spare_time_ - spare_time_before), {}));
+  turn_bytes_ -= bytes;
+  return turns_.erase(turn);
+}
+
 bool UploadTurns::has_room_for(Instant now, std::size_t bytes) {
-  std::erase_if(turns_, [&](const Turn& turn) {
-    return turn.ends_at <= now || turn.ends_at_spare_time <= spare_time_;
-  });
+  if (now >= lease_check_at_ || spare_time_ >= lease_check_spare_time_) {
+    lease_check_at_ = now + kLease;
+    lease_check_spare_time_ = spare_time_ + kSpareLease;
+    for (auto turn = turns_.begin(); turn != turns_.end();) {
+      const Instant end = turn->second.granted_at + kLease;
+      const Duration spare_end = turn->second.spare_time_before + kSpareLease;
+      if (end <= now || spare_end <= spare_time_) {
+        turn = end_turn(now, turn);
+        continue;
+      }
+      lease_check_at_ = std::min(lease_check_at_, end);
+      lease_check_spare_time_ = std::min(lease_check_spare_time_, spare_end);
+      ++turn;
+    }
+  }
   if (lacks_memory_ && lacks_memory_(bytes)) return false;
-  for (const Turn& turn : turns_) bytes += turn.bytes;
-  return turns_.empty() || bytes <= kUploadWindowBytes;
+  return turns_.empty() || turn_bytes_ + bytes <= window_.bytes(now);
 }
 
 void UploadTurns::grant(Instant now, ConnectionId connection) {
   Sender& sender = senders_.at(connection);
-  if (sender.bytes >= kHugeMessageBytes) {
-    sender.huge_request = sender.request;
-    sender.granted_at = now;
-    backoff_.note_turn(now);
-  }
   line_.erase({sender.finish, connection});
   arrivals_.erase({sender.waits_since, connection});
   served_ = std::max(served_, sender.finish - sender.bytes);
-  turns_.push_back({connection, sender.request.value_or(RequestId{}), sender.bytes, now + kLease,
-                    spare_time_ + kSpareLease});
+  const Turn turn{sender.bytes, now, spare_time_};
+  if (turns_.try_emplace({connection, sender.request.value_or(RequestId{})}, turn).second) {
+    turn_bytes_ += sender.bytes;
+  }
 }
 
 std::optional<ConnectionId> UploadTurns::take_granted(Instant now) {
@@ -73,23 +95,25 @@ std::optional<ConnectionId> UploadTurns::take_granted(Instant now) {
   const bool is_overdue = now - arrivals_.begin()->first >= wait_max_;
   const ConnectionId next = is_overdue ? arrivals_.begin()->second : line_.begin()->second;
   const std::size_t bytes = senders_.at(next).bytes;
-  const bool is_paused = bytes >= kHugeMessageBytes && backoff_.is_pausing(now);
-  if ((!has_room_for(now, bytes) || is_paused) && !is_overdue) return std::nullopt;
+  const bool has_room = has_room_for(now, bytes);
+  const bool is_paused = bytes > window_.bytes(now) && now < window_.pause_end();
+  if ((!has_room || is_paused) && !is_overdue) return std::nullopt;
   if (now - senders_.at(next).waits_since >= kLongWait) long_waits_.insert(next);
   grant(now, next);
   return next;
 }
 
-void UploadTurns::note_reply(Instant now, ConnectionId connection, RequestId request) {
+void UploadTurns::note_if_bystander(Instant now, ConnectionId connection) {
   const auto sender = senders_.find(connection);
   if (sender == senders_.end() || now >= sender->second.is_bystander_from) {
-    backoff_.note_bystander(now);
-  } else if (sender->second.huge_request == request) {
-    backoff_.note_own_value(now, now - sender->second.granted_at);
+    window_.note_bystander(now);
   }
-  std::erase_if(turns_, [&](const Turn& turn) {
-    return turn.connection == connection && turn.request == request;
-  });
+}
+
+void UploadTurns::note_reply(Instant now, ConnectionId connection, RequestId request) {
+  const auto turn = turns_.find({connection, request});
+  if (turn == turns_.end()) return note_if_bystander(now, connection);
+  end_turn(now, turn);
 }
 
 void UploadTurns::forget(ConnectionId connection) {
@@ -99,7 +123,10 @@ void UploadTurns::forget(ConnectionId connection) {
   arrivals_.erase({at->second.waits_since, connection});
   senders_.erase(at);
   long_waits_.erase(connection);
-  std::erase_if(turns_, [&](const Turn& turn) { return turn.connection == connection; });
+  auto turn = turns_.lower_bound({connection, {}});
+  for (; turn != turns_.end() && turn->first.first == connection; turn = turns_.erase(turn)) {
+    turn_bytes_ -= turn->second.bytes;
+  }
 }
 
 std::vector<ConnectionId> UploadTurns::waiting() const {

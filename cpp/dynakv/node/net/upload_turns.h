@@ -2,7 +2,7 @@
 // costs the node neither memory nor time, so other requests wait for few large values.
 //
 // A turn lasts from the request's first bytes to its reply. The client that has recently sent least
-// is next (start-time fair queueing). A huge one that has had to wait also obeys UploadBackoff.
+// is next (start-time fair queueing). UploadWindow says how many have a turn together.
 //
 // Invariant 1: no request waits longer than kWaitMax, or kFrontendWaitMax.
 // Invariant 2: a slow sender or a request that waits for a peer is no load. It holds its turn until
@@ -22,18 +22,14 @@
 
 #include "dynakv/adapters/transport.h"
 #include "dynakv/adapters/wire/wire_codec.h"
-#include "dynakv/node/net/upload_backoff.h"
+#include "dynakv/node/net/upload_window.h"
 
 namespace dynakv {
 
 /// A smaller request needs no turn.
-inline constexpr std::size_t kLargeRequestBytes = 64U << 10;
+inline constexpr std::size_t kLargeRequestBytes = 8U << 10;
 /// The same in a front end, which often learns a request's size only at its end.
 inline constexpr std::size_t kLargeFrontendRequestBytes = 256U << 10;
-/// A huge message travels in parts.
-inline constexpr std::size_t kHugeMessageBytes = kFrameBodyBytesMax;
-/// Of the requests that have a turn together. One always has.
-inline constexpr std::size_t kUploadWindowBytes = 10U << 20;
 
 /// The state of a connection whose requests arrive one after the other, and have no IDs.
 struct UploadProgress {
@@ -57,20 +53,22 @@ class UploadTurns {
   static constexpr Duration kFrontendWaitMax = seconds(15);
   /// After such a wait, the request's client may have given up and written a newer value.
   static constexpr Duration kLongWait = milliseconds(500);
-  /// A client is no bystander for so long after it has begun a huge request.
-  static constexpr Duration kHugeSenderTime = seconds(10);
+  /// A client is no bystander for this long after each KiB of its large requests, up to
+  /// kSenderTime.
+  static constexpr Duration kSenderTimePerKib = milliseconds(4);
+  static constexpr Duration kSenderTime = seconds(10);
 
   /// Whether a request of this size must wait for memory.
   using MemoryCheck = std::function<bool(std::size_t bytes)>;
 
-  explicit UploadTurns(Random random) : backoff_(random) {}
+  explicit UploadTurns(Random random) : window_(random) {}
   /// For a front end, whose requests hold several copies of their values while they wait for peers.
   /// A request that `lacks_memory` gets a turn only when it is overdue.
   explicit UploadTurns(MemoryCheck lacks_memory)
       : wait_max_(kFrontendWaitMax), lacks_memory_(std::move(lacks_memory)) {}
 
-  /// A connection's input has ended inside this message, of which so many bytes are kept. Returns
-  /// whether the connection must now be left unread, until take_granted() names it.
+  /// A connection's next message is this one, of which so many bytes are kept. Returns whether it
+  /// must wait, and the connection be left unread, until take_granted() names it.
   bool must_wait(Instant now, ConnectionId connection, const FrameReader::Unfinished& message,
                  std::size_t kept_bytes);
   /// Replaces must_wait() and note_reply() in a front end, after each step of a connection. Its
@@ -83,7 +81,7 @@ class UploadTurns {
   void note_reply(Instant now, ConnectionId connection, RequestId request);
   /// A peer's input has ended inside a message, of which `kept_bytes` have arrived.
   void note_peer_input(Instant now, std::size_t kept_bytes) {
-    if (kept_bytes >= kHugeMessageBytes) backoff_.note_peer_value(now);
+    window_.note_peer_input(now, kept_bytes);
   }
   /// The node's loop has been idle for so long, and its disk was not behind.
   void note_spare_time(Duration time) { spare_time_ = spare_time_ + time; }
@@ -92,7 +90,9 @@ class UploadTurns {
 
   /// When take_granted() is due again, unless something else happens.
   Instant next_look() const {
-    return has_waiting() ? looked_at_ + kSpareLease / 4 : Instant::far_future();
+    if (!has_waiting()) return Instant::far_future();
+    const Instant usual = looked_at_ + kSpareLease / 4;
+    return window_.pause_end() > looked_at_ ? std::min(usual, window_.pause_end()) : usual;
   }
 
   bool is_in_use() const { return !turns_.empty() || has_waiting(); }
@@ -102,40 +102,42 @@ class UploadTurns {
 
  private:
   struct Sender {
-    /// Its latest large request.
+    /// Its latest large request, and its latest one in parts, which others may pass.
     std::optional<RequestId> request;
+    std::optional<RequestId> parts_request;
     std::size_t bytes = 0;
     /// What has come of its latest request in parts, which stands for the size of the next.
     std::size_t parts_bytes = 0;
     /// In bytes that each sender would have had by then, if all were served alike.
     std::uint64_t finish = 0;
     Instant waits_since;
-    /// Its latest huge request that has had a turn. The next may be waiting already.
-    std::optional<RequestId> huge_request;
-    Instant granted_at;
     Instant is_bystander_from;
   };
   struct Turn {
-    ConnectionId connection{};
-    RequestId request{};
     std::size_t bytes = 0;
-    Instant ends_at;
-    Duration ends_at_spare_time;
+    Instant granted_at;
+    Duration spare_time_before;
   };
+  using Turns = std::map<std::pair<ConnectionId, RequestId>, Turn>;
 
+  Turns::iterator end_turn(Instant now, Turns::iterator turn);
+  void note_if_bystander(Instant now, ConnectionId connection);
   bool has_room_for(Instant now, std::size_t bytes);
   void grant(Instant now, ConnectionId connection);
 
   Duration wait_max_ = kWaitMax;
   MemoryCheck lacks_memory_;
-  /// In a front end, it learns of no replies and so never pauses.
-  UploadBackoff backoff_{Random(0)};
+  UploadWindow window_{Random(0)};
   std::map<ConnectionId, Sender> senders_;
   /// By Sender::finish.
   std::set<std::pair<std::uint64_t, ConnectionId>> line_;
   /// The same by Sender::waits_since.
   std::set<std::pair<Instant, ConnectionId>> arrivals_;
-  std::vector<Turn> turns_;
+  Turns turns_;
+  std::size_t turn_bytes_ = 0;
+  /// When the leases of all turns are checked again.
+  Instant lease_check_at_;
+  Duration lease_check_spare_time_;
   std::set<ConnectionId> long_waits_;
   std::uint64_t served_ = 0;
   std::uint64_t delayed_count_ = 0;

@@ -13,7 +13,7 @@
 #include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/client/get_reply.h"
 #include "dynakv/protocol/messages/client/write_request.h"
-#include "dynakv/protocol/messages/membership/clock_reading.h"
+#include "dynakv/protocol/messages/membership/health_messages.h"
 #include "tests/cpp/support/wait.h"
 
 namespace dynakv {
@@ -464,9 +464,19 @@ TEST_F(HugeUploadLinksTest, ItPausesAfterTheNodesOwnValueAndAfterAPeers) {
   EXPECT_TRUE(turns_until([&] { return node_->heard_from.back() == kClient; }));
 }
 
+TEST_F(HugeUploadLinksTest, WritesThatHaveArrivedWholeWaitForTurnsAndKeepTheirOrder) {
+  node_->heard_from.clear();
+  send(*other_, kA, 1, WriteRequest{.value = Bytes(kLargeRequestBytes, 'x')});
+  send(*other_, kA, 2, WriteRequest{.value = "small"});
+  ASSERT_TRUE(turns_until([&] { return node_->links.uploads_delayed() == 2; }));
+  EXPECT_TRUE(node_->heard_from.empty());
+  node_->links.grant_turns(now_.steady);
+  EXPECT_EQ(node_->heard_from, (std::vector{kOtherClient, kOtherClient}));
+}
+
 TEST_F(HugeUploadLinksTest, ItDoesNotPauseForAClientThatOnlyProbes) {
   send(*node_, kOtherClient, 1, StatusReply{});
-  send(*node_, kOtherClient, 2, ClockReading{});
+  send(*node_, kOtherClient, 2, HealthReport{});
   send(*node_, kClient, 1, GetReply{});
   EXPECT_FALSE(is_paused());
 }

@@ -3,6 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <deque>
+#include <utility>
+#include <vector>
+
 namespace dynakv {
 namespace {
 
@@ -50,72 +55,113 @@ TEST_F(Uploads, DoNotWaitForOthersThatLeaveTheNodeIdle) {
   EXPECT_EQ(turns.next_look(), Instant::far_future());
 }
 
-class HugeUploads : public Uploads {
+/// Sixteen clients write values of one size to a node that stores 40 MB a second.
+class BusyUploads : public ::testing::TestWithParam<std::size_t> {
  protected:
-  static constexpr Duration kTook = milliseconds(200);
+  struct Outcome {
+    /// At the end of the run.
+    std::size_t most_bytes_in_turn = 0;
+    std::size_t written_bytes = 0;
+  };
 
-  /// One upload has been answered, and another waits.
-  void end_one(std::size_t waiting_bytes, bool has_bystander, bool has_peers = true) {
-    EXPECT_TRUE(must_wait(10, waiting_bytes));
-    if (has_peers) turns.note_peer_input(now, kHugeMessageBytes);
-    now = now + kTook;
-    if (has_bystander) turns.note_reply(now, ConnectionId{20}, RequestId{1});
-    turns.note_reply(now, ConnectionId{1}, RequestId{1});
+  Outcome run(bool has_bystander, bool has_busy_peers = false) {
+    constexpr std::uint64_t kWriterCount = 16;
+    constexpr std::size_t kBytesPerTick = 40'000;
+    // Small values come in batches.
+    const std::size_t depth = std::max<std::size_t>((1U << 20) / GetParam(), 1);
+    std::vector<std::size_t> out(kWriterCount);
+    std::vector<bool> is_waiting(kWriterCount);
+    std::vector<std::uint64_t> numbers(kWriterCount);
+    std::deque<std::pair<std::uint64_t, RequestId>> in_turn;
+    std::size_t done = 0;
+    Outcome outcome;
+    for (int tick = 0; tick < 10'000; ++tick) {
+      now = now + milliseconds(1);
+      if (has_bystander) turns.note_reply(now, ConnectionId{kWriterCount}, RequestId{1});
+      if (has_busy_peers) turns.note_peer_input(now, GetParam());
+      for (std::uint64_t i = 0; i < kWriterCount; ++i) {
+        while (!is_waiting[i] && out[i] < depth) {
+          ++out[i];
+          const RequestId id{++numbers[i]};
+          is_waiting[i] = turns.must_wait(now, ConnectionId{i}, {id, GetParam()}, 0);
+          if (!is_waiting[i]) in_turn.emplace_back(i, id);
+        }
+      }
+      while (const auto granted = turns.take_granted(now)) {
+        const std::uint64_t i = to_number(*granted);
+        is_waiting[i] = false;
+        in_turn.emplace_back(i, RequestId{numbers[i]});
+      }
+      if (tick >= 5000) {
+        outcome.most_bytes_in_turn =
+            std::max(outcome.most_bytes_in_turn, in_turn.size() * GetParam());
+      }
+      if (in_turn.empty()) turns.note_spare_time(milliseconds(1));
+      for (done = in_turn.empty() ? 0 : done + kBytesPerTick;
+           done >= GetParam() && !in_turn.empty(); done -= GetParam(), in_turn.pop_front()) {
+        turns.note_reply(now, ConnectionId{in_turn.front().first}, in_turn.front().second);
+        --out[in_turn.front().first];
+        outcome.written_bytes += GetParam();
+      }
+    }
+    return outcome;
   }
+
+  UploadTurns turns{Random(1)};
+  Instant now;
 };
 
-TEST_F(HugeUploads, PauseBesideSmallRequestsForAPartOfTheLastTurn) {
-  end_one(kHugeMessageBytes, true);
-  EXPECT_EQ(turns.take_granted(now), std::nullopt);
-  EXPECT_EQ(turns.take_granted(now + kTook), ConnectionId{10});
+TEST_P(BusyUploads, LeaveLittleAheadOfABystander) {
+  const Outcome outcome = run(true);
+  EXPECT_LE(outcome.most_bytes_in_turn, std::max<std::size_t>(GetParam(), 1'500'000));
+  EXPECT_GE(outcome.written_bytes, 200'000'000U);
 }
 
-TEST_F(HugeUploads, DoNotPauseWithoutSmallRequests) {
-  end_one(kHugeMessageBytes, false);
-  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+TEST_P(BusyUploads, UseTheWholeWindowAndNeverPauseWithoutOne) {
+  const Outcome outcome = run(false, true);
+  EXPECT_GT(outcome.most_bytes_in_turn, kUploadWindowBytes / 2);
+  EXPECT_GE(outcome.written_bytes, 390'000'000U);
 }
 
-TEST_F(HugeUploads, DoNotPauseUnlessPeersHaveSomeToo) {
-  end_one(kHugeMessageBytes, true, false);
-  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+TEST_P(BusyUploads, GoOnHoweverMuchPeersSend) {
+  EXPECT_GE(run(true, true).written_bytes, 5 * GetParam());
 }
 
-TEST_F(HugeUploads, DoNotPauseForTheSmallerValuesOfTheirWriters) {
-  EXPECT_TRUE(must_wait(2, kLargeRequestBytes, 2));
-  turns.note_reply(now, ConnectionId{2}, RequestId{1});
-  EXPECT_EQ(turns.take_granted(now), ConnectionId{2});
-  turns.note_reply(now, ConnectionId{2}, RequestId{2});
-  EXPECT_FALSE(must_wait(6, kLarge));
-  end_one(kHugeMessageBytes, false);
-  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
-}
+INSTANTIATE_TEST_SUITE_P(Sizes, BusyUploads,
+                         ::testing::Values(10'000, 60'000, 300'000, 1U << 20, 8U << 20));
 
-TEST_F(HugeUploads, PauseForAClientThatHasSentNoneForAWhile) {
-  now = now + UploadTurns::kHugeSenderTime;
-  EXPECT_FALSE(must_wait(1, kUploadWindowBytes, 2));
-  EXPECT_TRUE(must_wait(10, kHugeMessageBytes));
-  turns.note_peer_input(now, kHugeMessageBytes);
-  now = now + kTook;
-  turns.note_reply(now, ConnectionId{2}, RequestId{2});
-  turns.note_reply(now, ConnectionId{1}, RequestId{2});
-  EXPECT_EQ(turns.take_granted(now), std::nullopt);
-}
-
-TEST_F(HugeUploads, DoNotMakeSmallerOnesPause) {
-  end_one(kHugeMessageBytes - 1, true);
-  EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
-}
-
-TEST_F(HugeUploads, PauseWhilePeersSendTheirsButNotForLong) {
-  const Instant limit = now + UploadBackoff::kGapMax;
-  end_one(kHugeMessageBytes, true);
-  for (; now < limit; now = now + kTook) {
+TEST_F(Uploads, ThatExceedTheWindowPauseWhilePeersSendTheirs) {
+  now = now + milliseconds(200);
+  turns.note_reply(now, ConnectionId{20}, RequestId{1});
+  EXPECT_TRUE(must_wait(10, kUploadWindowBytes));
+  for (std::uint64_t i = 1; i <= kLargeAtATime; ++i) {
+    turns.note_reply(now, ConnectionId{i}, RequestId{1});
+  }
+  for (std::uint64_t request = 2; request < 6; ++request) {
+    now = now + UploadWindow::kPauseMax;
     turns.note_reply(now, ConnectionId{20}, RequestId{1});
-    turns.note_peer_input(now, kHugeMessageBytes);
+    ASSERT_EQ(turns.take_granted(now), ConnectionId{10});
+    EXPECT_TRUE(must_wait(10, kUploadWindowBytes, request));
+    now = now + milliseconds(200);
+    turns.note_reply(now, ConnectionId{10}, RequestId{request - 1});
     EXPECT_EQ(turns.take_granted(now), std::nullopt);
   }
-  turns.note_peer_input(now, kHugeMessageBytes);
+  const Instant limit =
+      now + (milliseconds(200) - UploadWindow::kFreeTime) * UploadWindow::kPausesPerGap;
+  for (; now < limit - milliseconds(200); now = now + milliseconds(100)) {
+    turns.note_peer_input(now, kUploadWindowBytes);
+    EXPECT_EQ(turns.take_granted(now), std::nullopt);
+  }
+  now = limit;
+  turns.note_peer_input(now, kUploadWindowBytes);
   EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
+}
+
+TEST_F(Uploads, InPartsKeepTheirTurnWhenOthersPassThem) {
+  for (std::uint64_t i = 1; i <= kLargeAtATime; ++i) turns.forget(ConnectionId{i});
+  EXPECT_FALSE(must_wait(10, 0));
+  EXPECT_FALSE(must_wait(10, kLargeRequestBytes, 2));
+  EXPECT_FALSE(must_wait(10, 0));
 }
 
 TEST_F(Uploads, DoNotWaitLongForThoseThatNeverEnd) {
