@@ -65,6 +65,10 @@ def typed_write(kind, method, *arguments):
     return run
 
 
+def put_if_absent(bucket, key, **options):
+    return bucket.put(key + "?", b"", if_absent=True, **options)
+
+
 def typed_read(kind, method, *arguments):
     return lambda b, k, **o: getattr(getattr(b, kind)(f"{k} {kind}"), method)(*arguments, **o)
 
@@ -79,18 +83,16 @@ OPERATIONS = {
     "put": ("plain lww", "wse", lambda b, k, **o: b.put(k, b"new", **o)),
     "put crdt": ("crdt", "rwse", lambda b, k, **o: b.put(k, b"new", **o)),
     "put overwrite": ("plain lww", "rwse", lambda b, k, **o: b.put(k, b"", overwrite=True, **o)),
-    "put if_absent": (
-        "plain lww",
-        "rwse",
-        lambda b, k, **o: b.put(k + "?", b"", if_absent=True, **o),
-    ),
+    "put if_absent": ("plain", "rwe", put_if_absent),
+    "put if_absent lww": ("lww", "rwse", put_if_absent),
     "put_many": ("plain", "wse", lambda b, k, **o: b.put_many({k + "?": b""}, **o)),
     "put_many overwrite": (
         "plain",
         "rwse",
         lambda b, k, **o: b.put_many({k: b""}, overwrite=True, **o),
     ),
-    "update": ("plain lww", "rws", lambda b, k, **o: b.update(k, lambda _: b"new", **o)),
+    "update": ("plain", "rw", lambda b, k, **o: b.update(k, lambda _: b"new", **o)),
+    "update lww": ("lww", "rws", lambda b, k, **o: b.update(k, lambda _: b"new", **o)),
     "delete": ("plain lww crdt", "rwse", lambda b, k, **o: b.delete(k, **o)),
     "delete_many": ("plain", "rwse", lambda b, k, **o: b.delete_many([k], **o)),
     "scan": ("plain lww", "re", lambda b, k, **o: b.scan(k, **o)),
@@ -253,7 +255,7 @@ COMMANDS = [
     ("explain get KEY", "plain", "rs", "rs"),
     ("put KEY v", "plain", "rws", "ws"),
     ("put KEY v --overwrite", "plain", "rws", "rws"),
-    ("put KEY? v --if-absent", "plain", "rws", "rws"),
+    ("put KEY? v --if-absent", "plain", "rws", "rw"),
     ("explain put KEY v", "plain", "rws", "rws"),
     ("del KEY", "plain", "rws", "rws"),
     ("del --prefix KEY --yes", "plain", "rws", "rws"),

@@ -167,12 +167,16 @@ def race_beside_a_broken_link(prepare, write, nodes=3, **options):
         sim.partition([0], [1])
         await asyncio.sleep(10)
         outcomes = [
-            await asyncio.gather(write(ann, key, b"a"), write(bob, key, b"b"), return_exceptions=True)
+            await asyncio.gather(
+                write(ann, key, b"a"), write(bob, key, b"b"), return_exceptions=True
+            )
             for key in keys
         ]
         sim.heal()
         await asyncio.sleep(30)
-        return [(each, await ann.get(key, r="all")) for key, each in zip(keys, outcomes)]
+        return [
+            (each, await ann.get(key, r="all")) for key, each in zip(keys, outcomes, strict=True)
+        ]
 
     races = sim.run(main())
     errors = [each for pair, _ in races for each in pair if isinstance(each, Exception)]
@@ -182,13 +186,19 @@ def race_beside_a_broken_link(prepare, write, nodes=3, **options):
 
 
 def winners(pair):
-    return [name for name, each in zip([b"a", b"b"], pair) if not isinstance(each, Exception)]
+    return [
+        name
+        for name, each in zip([b"a", b"b"], pair, strict=True)
+        if not isinstance(each, Exception)
+    ]
 
 
 @pytest.mark.parametrize("options", [{}, {"nodes": 5}, {"w": 1, "r": 1}])
 def test_a_name_has_one_owner_beside_a_broken_link(options):
     races = race_beside_a_broken_link(
-        lambda kv, key: kv.get(key), lambda kv, key, who: kv.put(key, who, if_absent=True), **options
+        lambda kv, key: kv.get(key),
+        lambda kv, key, who: kv.put(key, who, if_absent=True),
+        **options,
     )
     assert any(winners(pair) for pair, _ in races)
     for pair, found in races:

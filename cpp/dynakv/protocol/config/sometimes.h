@@ -19,7 +19,7 @@ namespace dynakv {
   X(delete_of_unwritten_key,      "a delete came to an owner that held nothing of the key")       \
   X(context_with_gap,             "a reply's context had dots beside its vector")                 \
   X(condition_failed,             "a precondition did not hold")                                  \
-  X(condition_met_rival,          "a conditional write was stored beside a rival, and did not win") \
+  X(condition_met_rival,          "a conditional write was stored beside a rival, and lost")      \
   X(expired_value_dropped,        "an owner dropped an expired value without a reap round")       \
   X(disk_full_refused,            "a put was refused because the disk was full")                  \
   X(write_refused_early,          "a write was refused because W owners were not up")             \

@@ -112,13 +112,14 @@ TEST(WireCodec, FieldsKeepTheirValues) {
 }
 
 TEST(WireCodec, TheFrameIsTheOneOfItsGrammar) {
-  const Bytes frame =
-      encoded({RequestId{0x0102030405060708}, ReplicaPutReply{0x11, {0x22, 0x33, 0x44}}});
+  const Bytes frame = encoded(
+      {RequestId{0x0102030405060708}, ReplicaPutReply{0x11, {0x22, 0x33, 0x44}, Rivalry::found}});
   EXPECT_EQ(to_hex(frame).substr(0, 40),
-            "444b56310e23000008070605040302012000"
+            "444b56310e23000008070605040302012100"
             "0000");
   EXPECT_EQ(to_hex(BytesView(frame).substr(kFrameHeaderBytes)),
-            "1100000000000000220000000000000033000000000000004400000000000000");
+            "1100000000000000220000000000000033000000000000004400000000000000"
+            "01");
 }
 
 TEST(WireCodec, EverySplitGivesTheSameMessages) {
