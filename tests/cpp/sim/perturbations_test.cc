@@ -11,7 +11,8 @@
 namespace dynakv {
 namespace {
 
-constexpr std::uint64_t kSeeds = 60;
+/// Some sites show only in a status that is requested during a fault, which few runs have.
+constexpr std::uint64_t kSeeds = 300;
 
 Plan small_plan(std::uint64_t seed) {
   PlanLimits limits;
@@ -51,20 +52,19 @@ TEST(Perturbations, EachIsOnInAQuarterOfThePerturbedPlansAndHalfOfThePlansAreNon
 }
 
 TEST(PerturbationsExtended, EachChangesSomeRunAndBreaksNone) {
-  std::set<std::uint64_t> plain;
-  for (std::uint64_t seed = 1; seed <= kSeeds; ++seed)
-    plain.insert(run_plan(small_plan(seed)).trace_hash);
+  std::vector<std::uint64_t> plain;
   for (std::size_t site = 0; site < perturbation_sites().size(); ++site) {
     SCOPED_TRACE(perturbation_sites()[site].name);
     bool has_changed = false;
     for (std::uint64_t seed = 1; seed <= kSeeds && !has_changed; ++seed) {
       Plan plan = small_plan(seed);
+      if (plain.size() < seed) plain.push_back(run_plan(plan).trace_hash);
       plan.perturbations = {site};
       const RunResult result = run_plan(plan);
       for (const Violation& violation : result.violations) {
         ADD_FAILURE() << "seed " << seed << ": " << violation.invariant << ": " << violation.detail;
       }
-      has_changed = !plain.contains(result.trace_hash);
+      has_changed = result.trace_hash != plain[seed - 1];
     }
     EXPECT_TRUE(has_changed);
   }

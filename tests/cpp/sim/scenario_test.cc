@@ -51,6 +51,8 @@ TEST(Scenarios, I47PutsOutlastTheLimitsForHints) { expect_no_violation(check_lon
 
 TEST(Scenarios, I47ReapingKeepsUpOverLongLinksAndBesideASlowDisk) {
   expect_no_violation(check_reaping_rate, 6);
+  // Here the slow node loses every collision with its deputy.
+  EXPECT_TRUE(check_reaping_rate(34).empty());
 }
 
 TEST(Scenarios, I48AConditionHasOneWinner) { expect_no_violation(check_one_winner, 30); }

@@ -222,8 +222,11 @@ void Reaper::look(Now now) {
     std::erase_if(deputies_, [now](const auto& deputy) { return deputy.second <= now.steady; });
   }
   const bool can_reap = can_lead();
+  // A node with a slow disk loses every collision, although the rounds of its deputy succeed.
+  const bool is_refused =
+      collisions_in_a_row_ >= kCollisionsMax && now.steady >= rounds_work_until_;
   // A full owner may refuse the repair that would make its copy equal, as a round requires.
-  if (can_reap && collisions_in_a_row_ < kCollisionsMax && !view_.has_full() && !is_full(store_)) {
+  if (can_reap && !is_refused && !view_.has_full() && !is_full(store_)) {
     blocked_since_.reset();
   } else if (!blocked_since_) {
     blocked_since_ = now.steady;
@@ -363,6 +366,7 @@ void Reaper::handle_message(Now now, const Origin& from, ReapRequest request, Ou
   } else {
     // Not synced: a tombstone that a loss of power brings back is reaped once more.
     if (reply.is_agreed) drop(now, request.items);
+    rounds_work_until_ = now.steady + options_.patience * 2;
     // Who leads one round after another is let go on.
     busy_until_ = from.node == identity_.id() ? now.steady : now.steady + options_.turn;
   }

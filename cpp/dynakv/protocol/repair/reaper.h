@@ -204,6 +204,8 @@ class Reaper final : public Machine {
   /// Of rounds that gave way; they come before `found_`.
   std::vector<ReapRounds::Batch> postponed_;
   int collisions_in_a_row_ = 0;
+  /// Shortly after the last round of any leader that all members have sealed.
+  Instant rounds_work_until_;
   /// Since then, no round could have taken an expired value.
   std::optional<Instant> blocked_since_;
   /// The members that have led rounds in this node's place, and until when it leaves that to them.

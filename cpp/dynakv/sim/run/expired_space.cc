@@ -25,14 +25,15 @@ class ExpiredSpaceRun {
         static_cast<std::uint64_t>(ttl_.nanoseconds / kCacheInterval.nanoseconds) * kCachedBytes;
     scenario_.set_situation((is_full_ ? "a disk is full of " : "nodes are down beside ") + bucket_);
     if (is_full_) {
-      simulation_.node(0).disk().set_capacity(live_bytes / 2 + kCachedKeyCount * kRemnantBytes);
+      simulation_.node(0).disk().set_capacity(
+          live_bytes / 2 + (bucket_ == Scenario::kLww ? kCachedKeyCount * kRemnantBytes : 0));
     } else {
       simulation_.crash(0);
       if (simulation_.node_count() == 5) simulation_.crash(1);
       simulation_.run_for(seconds(8));
     }
     for (int i = 0; i < kCachedKeyCount; ++i) {
-      const Body outcome = scenario_.perform(0, write_of("k" + std::to_string(i % key_count_)));
+      const Body outcome = scenario_.perform(0, write_of(i));
       if (const auto* error = get_if<ErrorReply>(&outcome)) {
         scenario_.report("I49", "a write failed: " + error->error.message);
       }
@@ -46,8 +47,11 @@ class ExpiredSpaceRun {
   }
 
  private:
-  WriteOperation write_of(const Bytes& key) {
-    const Bytes data(kCachedBytes, 'x');
+  WriteOperation write_of(int count) {
+    // A full disk takes the first write of some keys, and refuses the second.
+    const int number = is_full_ ? count / 16 * 8 + count % 8 : count % key_count_;
+    const Bytes key = "k" + std::to_string(number);
+    const Bytes data = Bytes(kCachedBytes, 'x') + std::to_string(count);
     const TypedStep expire{StepKind::expire_in, {}, {}, ttl_.milliseconds()};
     // Sets and maps need a reap round.
     if (bucket_ != Scenario::kCrdt || !is_full_ || key.back() < '4') {

@@ -130,6 +130,10 @@ class ExtendedExpiryRun {
       key.has_second = holds_alternative<WriteReply>(outcome) && simulation_.now() < first_end_;
     };
     const TypedStep expire{StepKind::expire_at, {}, {}, first_end_ms_};
+    // The value then stays, and its stub meets it in a join of concurrent objects.
+    if (key.is_plain() && scenario_.random().chance(1, 2)) {
+      return scenario_.start(kStaleWriter, Scenario::typed_write(key.name, {expire}));
+    }
     scenario_.start(kStaleWriter,
                     Scenario::typed_write(key.name, {key.step_with(kSecondName), expire}), note);
   }
