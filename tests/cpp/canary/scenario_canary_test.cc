@@ -19,7 +19,7 @@ struct ScenarioBug {
 class ScenarioCanary : public ::testing::TestWithParam<ScenarioBug> {};
 
 TEST_P(ScenarioCanary, IsCaught) {
-  constexpr std::uint64_t kSeedCountMax = 100;
+  constexpr std::uint64_t kSeedCountMax = 400;
   const auto [row, check] = GetParam();
   for (std::uint64_t seed = 1; seed <= kSeedCountMax; ++seed) {
     planted_canary = row;

@@ -11,7 +11,7 @@
 namespace dynakv {
 namespace {
 
-/// Some sites show only in a status that is requested during a fault, which few runs have.
+/// Few runs show some of the sites.
 constexpr std::uint64_t kSeeds = 300;
 
 Plan small_plan(std::uint64_t seed) {

@@ -93,8 +93,8 @@ constexpr PerturbationSite kSites[] = {
      [](Options& o, Random&) { o.protocol.gossip.detector.deviation_factor = 0; }},
     {"deviations count much",
      [](Options& o, Random&) { o.protocol.gossip.detector.deviation_factor = 20; }},
-    {"the silent are soon called dead",
-     [](Options& o, Random& r) { o.protocol.gossip.dead_after = some_ms(r, 100, 3000); }},
+    {"hints are swept in small pages",
+     [](Options& o, Random& r) { o.protocol.hints.sweep_count = 1 + r.below(2); }},
     // Clients.
     {"clients try once", [](Options& o, Random&) { o.client.attempts_max = 1; }},
     {"clients try often",
