@@ -67,8 +67,8 @@ class UploadTurns {
   explicit UploadTurns(MemoryCheck lacks_memory)
       : wait_max_(kFrontendWaitMax), lacks_memory_(std::move(lacks_memory)) {}
 
-  /// A connection's next message is this one, of which so many bytes are kept. Returns whether it
-  /// must wait, and the connection be left unread, until take_granted() names it.
+  /// Returns whether the connection's next message must wait, and the connection be left unread,
+  /// until take_granted() names it. `kept_bytes` of the message are buffered.
   bool must_wait(Instant now, ConnectionId connection, const FrameReader::Unfinished& message,
                  std::size_t kept_bytes);
   /// Replaces must_wait() and note_reply() in a front end, after each step of a connection. Its

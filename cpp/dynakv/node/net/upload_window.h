@@ -33,7 +33,7 @@ class UploadWindow {
   static constexpr Duration kFreeTime = kBusyTime * 3;
   static constexpr Duration kPauseMax = milliseconds(400);
   static constexpr std::int64_t kPausesPerGap = 8;
-  /// A reply to a bystander counts for so long.
+  /// How long the window stays adapted after the last reply to a bystander.
   static constexpr Duration kMemory = seconds(2);
 
   explicit UploadWindow(Random random) : random_(random) {}
@@ -57,7 +57,7 @@ class UploadWindow {
     gap_ends_at_ = now + longest_pause_ * kPausesPerGap;
     begin_pause(now);
   }
-  /// So many bytes of one message have arrived from a peer.
+  /// `bytes` is the size of the part of a peer's message that has arrived.
   void note_peer_input(Instant now, std::size_t bytes) {
     if (std::cmp_greater(bytes, bytes_)) begin_pause(now);
   }

@@ -7,6 +7,7 @@
 #include "dynakv/protocol/storage/actor_table.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
+#include "tests/cpp/support/layout_changes.h"
 
 namespace dynakv::testing {
 namespace {
@@ -90,6 +91,28 @@ TEST(Identity, ARaisedFormatOpensAndStaysRaised) {
   EXPECT_TRUE(cluster.core(0).is_ready());
   EXPECT_NE(stored(), record);
   EXPECT_EQ(stored().front(), 5);
+}
+
+TEST(Identity, AStubRaisesTheFormatButAShortOutageMakesNone) {
+  CoreCluster cluster(3);
+  const auto format = [&] {
+    return cluster.node(0).store->written(Space::node_state).at(Bytes(kIdentityKey)).front();
+  };
+  const auto pass = [&](int count) {
+    for (int second = 0; second < count; ++second) cluster.advance(seconds(1));
+  };
+  const Layout next = with_bucket(cluster.layout, "cache", {.kind = ObjectKind::crdt}).value();
+  cluster.finish(begin_change(cluster, 0, next));
+  pass(5);
+  cluster.crash(2);
+  pass(5);
+  WriteOperation put = CoreCluster::put_of("k", Bytes(100, 'x'), {}, "cache");
+  put.ttl = seconds(1);
+  ASSERT_FALSE(CoreCluster::error_of(cluster.write(0, put)));
+  pass(50);
+  EXPECT_EQ(format(), 4);
+  pass(60);
+  EXPECT_EQ(format(), 5);
 }
 
 TEST(Identity, I4PowerLossMintsNewActors) {
