@@ -37,30 +37,9 @@ constexpr std::int64_t kMembersPerPause = 6;
 /// Members beyond these share their turns.
 constexpr std::uint64_t kPlacesInTurn = 16;
 
-bool shows_nothing(Object object, Now now) {
-  object.expire(now.wall);
-  return object.live_count() == 0;
-}
-
 bool has_hidden_entries(const Object& object) {
   return traits_of(object.kind()).has_entries &&
          std::ranges::any_of(EntryTable(object).rows, &EntryRow::is_hidden);
-}
-
-FreeingRule rule_of(const ReapItem& item, Now now) {
-  return {.expired_by = {std::min(item.expired_by_ms, now.wall.milliseconds)},
-          .is_confirmed = true};
-}
-
-Result<Object> replica_of(ObjectTable& objects, const KeyRef& key) {
-  const auto encoded = objects.load_encoded(key);
-  if (!encoded) return fail(encoded.error());
-  return encoded->empty() ? Object() : decode_object(*encoded);
-}
-
-bool is_unreadable(const Result<Bytes>& encoded) {
-  if (!encoded) return encoded.error().code == ErrorCode::corruption;
-  return !encoded->empty() && !decode_object(*encoded);
 }
 
 /// While a member is unreachable, tombstones accumulate, and a quorum needs every remaining owner.
@@ -78,13 +57,13 @@ MachineInputs Reaper::inputs() const {
 }
 
 void Reaper::add_to(Counters& counters) const {
-  counters["contexts_shortened"] += shortened_count_;
-  counters["expired_values_dropped"] += expired_count_;
-  counters["tombstones"] += tombstone_count_;
-  counters["tombstones_reaped"] += reaped_count_;
+  counters["contexts_shortened"] += counts_.shortened;
+  counters["expired_values_dropped"] += counts_.expired;
+  counters["tombstones"] += counts_.tombstones;
+  counters["tombstones_reaped"] += counts_.reaped;
   const bool waits_for_member = view_.has_layout() && !reaches_all_members();
   counters["tombstones_blocked"] += slots_.is_empty()  ? 0
-                                    : waits_for_member ? tombstone_count_
+                                    : waits_for_member ? counts_.tombstones
                                                        : rounds_.blocked_count();
   counters["reap_pass_ms"] +=
       slots_.is_empty() ? 0 : static_cast<std::uint64_t>(pass_time_.milliseconds());
@@ -143,7 +122,7 @@ bool Reaper::is_deputy(Slot slot) const {
 bool Reaper::leads(Instant now, const KeyRef& key) const {
   const bool is_first = is_first_owner(key.slot());
   if (is_first ? deputies_.empty() : !is_deputy(key.slot())) return is_first;
-  const std::vector<NodeId> owners = owners_of(key);
+  const std::vector<NodeId> owners = replica_.owners_of(key);
   if (owners.size() < 2) return is_first;
   const auto deputy = deputies_.find(owners[1]);
   return !is_first || deputy == deputies_.end() || deputy->second <= now;
@@ -201,13 +180,13 @@ void Reaper::go_on(Now now, Outbox& out) {
   pass_time_ = now.steady - std::exchange(pass_begun_at_, std::nullopt).value_or(now.steady);
   const bool did_chores =
       std::exchange(chore_proposal_count_, chores_.proposal_count) != chores_.proposal_count;
-  const bool did_expire = std::exchange(pass_dropped_expired_, false);
+  const bool did_expire = std::exchange(expired_before_, counts_.expired) != counts_.expired;
   const bool was_fruitful = std::exchange(pass_was_fruitful_, false) || did_chores || did_expire;
   looks_at_its_own_ = was_fruitful && !did_expire;
   pause_ = std::min(was_fruitful ? pause_among_members() : pause_ * 2, options_.pause_max);
   // Many values that end some day, and tombstones that are needed, are not looked at all the time.
   // Where much went, as after a mass delete, the next look is worth its work at once.
-  const std::int64_t gone = gone_count() - gone_before_;
+  const std::int64_t gone = counts_.gone() - gone_before_;
   const bool is_worth_it = gone * kWorthIt >= pass_work_;
   const Duration rest = is_worth_it ? Duration{} : kReapDelayPerObject * pass_work_;
   arm_in(now, std::max(pause_, rest), out);
@@ -218,7 +197,7 @@ void Reaper::look(Now now) {
   if (next_slot_ == 0 && !walk_) {
     pass_work_ = 0;
     pass_tombstones_ = 0;
-    gone_before_ = gone_count();
+    gone_before_ = counts_.gone();
     std::erase_if(deputies_, [now](const auto& deputy) { return deputy.second <= now.steady; });
   }
   const bool can_reap = can_lead();
@@ -236,7 +215,7 @@ void Reaper::look(Now now) {
     const auto slot = slots_.next(next_slot_);
     if (!slot) {
       next_slot_ = 0;
-      if (!looks_at_its_own_ || slots_.is_empty()) tombstone_count_ = pass_tombstones_;
+      if (!looks_at_its_own_ || slots_.is_empty()) counts_.tombstones = pass_tombstones_;
       pass_is_over_ = true;
       break;
     }
@@ -276,7 +255,7 @@ bool Reaper::has_chores_of(Now now, const KeyRef& key) const {
   const Slot slot = key.slot();
   if (!chores_.is_last_proposer(slot))
     return is_first_owner(slot) && chores_.is_idle(slot, now.steady);
-  return std::ranges::count(owners_of(key), identity_.id()) != 0;
+  return std::ranges::count(replica_.owners_of(key), identity_.id()) != 0;
 }
 
 void Reaper::examine(Now now, const KeyRef& key, const Object& object, BytesView encoded) {
@@ -325,19 +304,7 @@ bool Reaper::drop_expired(Now now, const KeyRef& key, const Object& object) {
     rule->expired_by.milliseconds -= (options_.pause_max * kPausesForRound).milliseconds();
   }
   if (std::ranges::none_of(times, is_due)) return false;
-  return free_values(key, object, *rule);
-}
-
-bool Reaper::free_values(const KeyRef& key, Object rest, const FreeingRule& rule) {
-  const std::size_t count = free_expired(rest, rule);
-  if (count == 0) return false;
-  const Bytes encoded = encode_object(rest);
-  if (!check_space(store_, false, encoded.size())) return false;
-  sometimes(Sometimes::expired_value_dropped);
-  objects_.save(key, rest, encoded);
-  expired_count_ += count;
-  pass_dropped_expired_ = true;
-  return true;
+  return replica_.free_values(key, object, *rule);
 }
 
 void Reaper::answer_own(Now now, Outbox& out) {
@@ -365,7 +332,7 @@ void Reaper::handle_message(Now now, const Origin& from, ReapRequest request, Ou
     out.sync();
   } else {
     // Not synced: a tombstone that a loss of power brings back is reaped once more.
-    if (reply.is_agreed) drop(now, request.items);
+    if (reply.is_agreed) replica_.drop(now, request.items);
     rounds_work_until_ = now.steady + options_.patience * 2;
     // Who leads one round after another is let go on.
     busy_until_ = from.node == identity_.id() ? now.steady : now.steady + options_.turn;
@@ -398,7 +365,7 @@ void Reaper::answer(Now now, const Question& question, const KeySet& in_flight, 
         deputies_[from.node] = now.steady + options_.patience * 2;
       }
       const bool may_go = before == nullptr || before->contains(scope);
-      if (may_go && has_only(now, key, item, in_flight)) {
+      if (may_go && replica_.has_only(now, key, item, in_flight)) {
         keys.insert(scope);
       } else {
         reply.blocked.push_back(static_cast<std::uint16_t>(i));
@@ -412,62 +379,6 @@ void Reaper::answer(Now now, const Question& question, const KeySet& in_flight, 
   reply.epoch = fence_.epoch();
   if (from.node == identity_.id()) return handle_message(now, from, reply, out);
   out.answer(from, std::move(reply));
-}
-
-bool Reaper::has_only(Now now, const KeyRef& key, const ReapItem& item, const KeySet& in_flight) {
-  const bool is_used = in_flight.contains(context_scope(key));
-  if (is_used && !canary(Canary::reaped_under_requests)) return false;
-  if (item.expired_by_ms != 0) return has_no_extension(key, rule_of(item, now).expired_by);
-  const auto own = objects_.load_encoded(key);
-  if (!own) return false;
-  if (!own->empty()) {
-    const auto object = decode_object(*own);
-    const bool is_same = digest_of_object(*own) == item.object;
-    if (!is_same || !object || (!item.lives_on && !shows_nothing(*object, now))) return false;
-  }
-  const std::vector<NodeId> owners = owners_of(key);
-  const bool is_strong_item = view_.strong_properties_of(key.bucket) != nullptr &&
-                              is_item_keyspace(key.bucket) &&
-                              !is_collection_head(key.bucket, key.key);
-  if (is_strong_item && std::ranges::count(owners, identity_.id()) != 0 &&
-      !partitions_.may_reap(key, stamp_in(item.context))) {
-    // The tombstone may have outlived its head; a proposal makes a new one.
-    if (is_first_owner(key.slot()))
-      chores_.found.push_back(strong::locate_record(key.bucket, key.key));
-    return false;
-  }
-  if (canary(Canary::reaped_under_hints)) return true;
-  return std::none_of(owners.begin(), owners.end(),
-                      [&](const NodeId& owner) { return hints_.has_hint(owner, key); });
-}
-
-bool Reaper::has_no_extension(const KeyRef& key, WallTime wall) {
-  const auto has_expired = [wall](const Result<Object>& copy) {
-    return copy && (copy->siblings().empty() || has_expired_whole(*copy, wall));
-  };
-  return has_expired(replica_of(objects_, key)) &&
-         has_expired(hints_.find(owners_of(key), key, ObjectKind::crdt));
-}
-
-std::vector<NodeId> Reaper::owners_of(const KeyRef& key) const {
-  return view_.owners(key.slot(), view_.layout().properties_of(key.bucket).n);
-}
-
-KeyHolding Reaper::holding_of(Now now, const KeyRef& key, const KeySet& in_flight) {
-  KeyHolding holding;
-  holding.is_in_flight = in_flight.contains(context_scope(key));
-  for (const NodeId& owner : owners_of(key)) {
-    if (hints_.has_hint(owner, key)) holding.hinted.push_back(owner);
-  }
-  const auto own = objects_.load_encoded(key);
-  const auto object = own && !own->empty() ? decode_object(*own) : Result<Object>();
-  if (!own || !object) {
-    holding.copy = CopyState::damaged;
-  } else if (!own->empty()) {
-    holding.copy = shows_nothing(*object, now) ? CopyState::tombstone : CopyState::value;
-    holding.digest = digest_of_object(*own).low;
-  }
-  return holding;
 }
 
 void Reaper::handle_message(Now now, const Origin& from, const ReapReply& reply, Outbox& out) {
@@ -498,59 +409,6 @@ void Reaper::end_round(Now now, bool was_fruitful, Outbox& out) {
   pass_was_fruitful_ = pass_was_fruitful_ || was_fruitful;
   // While others are open, rounds keep their interval.
   rounds_.is_empty() ? go_on(now, out) : arm_in(now, options_.round_interval, out);
-}
-
-void Reaper::reap(const KeyRef& key, const ReapItem& item, const Bytes& own) {
-  auto object = decode_object(own);
-  const bool has_entries =
-      object && traits_of(object->kind()).has_entries && !object->siblings().empty();
-  if (!item.lives_on && has_entries) {
-    // An owner that misses this round keeps the entries, and a later write would revive them or
-    // inherit their deadline. A tombstone removes them there, and goes in a later round.
-    object->remove(Context(object->context()));
-    return objects_.save(key, *object, encode_object(*object));
-  }
-  if (!item.lives_on) {
-    objects_.erase(key);
-    ++reaped_count_;
-    if (tombstone_count_ > 0) --tombstone_count_;
-    return sometimes(Sometimes::tombstone_reaped);
-  }
-  if (!object) return;
-  // The context stays, so that it removes them at an owner that misses this round.
-  if (has_entries && drop_hidden_entries(*object) > 0) {
-    sometimes(Sometimes::hidden_entries_reaped);
-    return objects_.save(key, *object, encode_object(*object));
-  }
-  if (has_entries) drop_unused_marks(*object);
-  object->shorten_context();
-  // A watcher would read at once, and repair this owner from one that has yet to shorten it.
-  objects_.save_unobserved(key, *object, encode_object(*object));
-  ++shortened_count_;
-  sometimes(Sometimes::context_shortened);
-}
-
-void Reaper::drop(Now now, const std::vector<ReapItem>& items) {
-  for (const ReapItem& item : items) {
-    const KeyRef key(item.bucket, item.key);
-    const int copies = view_.layout().copies_of(key.bucket);
-    if (!view_.ring().owns(identity_.id(), key.slot(), copies)) continue;
-    if (item.expired_by_ms != 0) {
-      const auto object = replica_of(objects_, key);
-      const FreeingRule rule = rule_of(item, now);
-      if (object && has_expired_whole(*object, rule.expired_by)) free_values(key, *object, rule);
-      continue;
-    }
-    const auto own = objects_.load_encoded(key);
-    const bool is_unchanged = own && digest_of_object(*own) == item.object;
-    if (own && !own->empty() && (is_unchanged || canary(Canary::reaped_though_changed))) {
-      reap(key, item, *own);
-    } else if (!item.lives_on && is_unreadable(own)) {
-      // Nobody else has anything of the key any more, so nothing would ever take its place.
-      objects_.erase_damaged(key);
-    }
-    if (view_.strong_properties_of(key.bucket) == nullptr) fence_.note_forgotten(key, item.context);
-  }
 }
 
 }  // namespace dynakv

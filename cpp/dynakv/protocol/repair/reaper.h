@@ -53,6 +53,7 @@
 #include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/repair/reap_messages.h"
 #include "dynakv/protocol/repair/expiry_rule.h"
+#include "dynakv/protocol/repair/reap_replica.h"
 #include "dynakv/protocol/repair/reap_rounds.h"
 #include "dynakv/protocol/repair/reap_walk.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -89,7 +90,6 @@ class Reaper final : public Machine {
         view_(needs.view),
         store_(needs.store),
         objects_(needs.objects),
-        hints_(needs.hints),
         slots_(needs.slots),
         fence_(needs.fence),
         leftovers_(needs.leftovers),
@@ -97,8 +97,9 @@ class Reaper final : public Machine {
         expiry_(needs.expiry),
         accepts_backup_(needs.accepts_backup),
         options_(needs.options),
-        partitions_(needs.partitions),
-        chores_(needs.chores) {}
+        chores_(needs.chores),
+        replica_({identity_, view_, store_, objects_, needs.hints, fence_, needs.partitions,
+                  chores_, counts_}) {}
 
   /// Makes sure that tombstones are looked for while there may be any.
   void arm(Now now, Outbox& out) {
@@ -115,7 +116,9 @@ class Reaper final : public Machine {
   void answer(Now now, const Question& question, const KeySet& in_flight, Outbox& out);
 
   /// What this node has of the key, and so what would hold its tombstone.
-  KeyHolding holding_of(Now now, const KeyRef& key, const KeySet& in_flight);
+  KeyHolding holding_of(Now now, const KeyRef& key, const KeySet& in_flight) {
+    return replica_.holding_of(now, key, in_flight);
+  }
 
   MachineInputs inputs() const override;
   void handle_peer_up(Now now, const Hello& hello, Outbox& out) override;
@@ -154,16 +157,10 @@ class Reaper final : public Machine {
   void examine(Now now, const KeyRef& key, const Object& object, BytesView encoded);
   /// See ReapItem::expired_by_ms.
   bool needs_confirmed_stubs(Now now, const Object& object) const;
-  /// Returns whether it has stored a change.
-  bool free_values(const KeyRef& key, Object rest, const FreeingRule& rule);
   bool has_chores_of(Now now, const KeyRef& key) const;
   /// Stores the object without its expired values, unless a round will reap it. True if it has.
   bool drop_expired(Now now, const KeyRef& key, const Object& object);
   bool may_find_more() const { return found_.size() < options_.key_count && !chores_.is_full(); }
-  /// Tombstones, contexts and expired values that are gone.
-  std::int64_t gone_count() const {
-    return static_cast<std::int64_t>(reaped_count_ + shortened_count_ + expired_count_);
-  }
   /// Looks on soon; after a look at everything it rests first.
   void go_on(Now now, Outbox& out);
   /// Looks for tombstones, and begins a round when it has enough.
@@ -174,20 +171,11 @@ class Reaper final : public Machine {
   /// Another member leads a round at the same time: tries again soon.
   void give_way(Now now, Outbox& out);
   void end_round(Now now, bool was_fruitful, Outbox& out);
-  std::vector<NodeId> owners_of(const KeyRef& key) const;
-  /// This node has nothing of the key but that very object.
-  bool has_only(Now now, const KeyRef& key, const ReapItem& item, const KeySet& in_flight);
-  /// Its replica and its hints of the key had expired by then.
-  bool has_no_extension(const KeyRef& key, WallTime wall);
-  void drop(Now now, const std::vector<ReapItem>& items);
-  /// Erases the object, or shortens its context.
-  void reap(const KeyRef& key, const ReapItem& item, const Bytes& own);
 
   Identity& identity_;
   const ClusterView& view_;
   Store& store_;
   ObjectTable& objects_;
-  HintTable& hints_;
   TombstoneSlots& slots_;
   ReapFence& fence_;
   const Leftovers& leftovers_;
@@ -195,8 +183,9 @@ class Reaper final : public Machine {
   const ExpiryRule& expiry_;
   const bool accepts_backup_;
   const ReapOptions& options_;
-  strong::PartitionStore& partitions_;
   strong::Chores& chores_;
+  ReapCounts counts_;
+  ReapReplica replica_;
   /// Chores::proposal_count at the end of the last pass.
   std::uint64_t chore_proposal_count_ = 0;
   std::deque<Question> questions_;
@@ -224,18 +213,14 @@ class Reaper final : public Machine {
   /// The pass leaves out slots that others lead. After one that found nothing, the next one looks
   /// everywhere, so that slots without tombstones are forgotten.
   bool looks_at_its_own_ = true;
-  /// How often objects were looked at here since the pass began, and gone_count() then.
+  /// How often objects were looked at here since the pass began, and ReapCounts::gone() then.
   std::int64_t pass_work_ = 0;
   std::int64_t gone_before_ = 0;
   bool pass_was_fruitful_ = false;
-  /// The other owners' slots have such values too, and nobody else drops them here.
-  bool pass_dropped_expired_ = false;
+  /// ReapCounts::expired at the end of the last pass. If it has grown, the next pass looks at the
+  /// slots of other leaders too, where nobody else drops this node's expired values.
+  std::uint64_t expired_before_ = 0;
   Duration pause_;
-  /// Found by the last pass that looked everywhere, less those that went since.
-  std::uint64_t tombstone_count_ = 0;
-  std::uint64_t reaped_count_ = 0;
-  std::uint64_t shortened_count_ = 0;
-  std::uint64_t expired_count_ = 0;
   /// A pass that begins again because its rounds were refused keeps its start.
   std::optional<Instant> pass_begun_at_;
   /// The duration of the present pass or of the last, whichever is longer.
