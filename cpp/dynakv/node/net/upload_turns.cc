@@ -80,6 +80,8 @@ bool UploadTurns::has_room_for(Instant now, std::size_t bytes) {
 
 void UploadTurns::grant(Instant now, ConnectionId connection) {
   Sender& sender = senders_.at(connection);
+  // Otherwise clients that come from other nodes would all pass one that has just had a turn.
+  if (!line_.empty()) served_ += sender.bytes / line_.size();
   line_.erase({sender.finish, connection});
   arrivals_.erase({sender.waits_since, connection});
   served_ = std::max(served_, sender.finish - sender.bytes);

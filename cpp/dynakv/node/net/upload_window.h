@@ -27,7 +27,7 @@ inline constexpr std::size_t kUploadWindowBytes = 10U << 20;
 
 class UploadWindow {
  public:
-  static constexpr Duration kBusyTime = milliseconds(16);
+  static constexpr Duration kBusyTime = milliseconds(24);
   static constexpr std::int64_t kBytesMin = 256 << 10;
   /// Only the rest of a longer turn causes a pause.
   static constexpr Duration kFreeTime = kBusyTime * 3;

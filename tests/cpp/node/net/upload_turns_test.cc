@@ -45,6 +45,20 @@ TEST_F(Uploads, OfTheClientThatHasSentLeastGoFirst) {
   EXPECT_EQ(turns.take_granted(now), std::nullopt);
 }
 
+TEST_F(Uploads, OfARegularClientAreNotPassedByAStreamOfOthers) {
+  constexpr std::uint64_t kLineLength = 8;
+  std::uint64_t newcomer = 100;
+  while (newcomer < 100 + kLineLength) EXPECT_TRUE(must_wait(newcomer++, kLarge));
+  EXPECT_TRUE(must_wait(1, kLarge, 2));
+  ConnectionId served{2};
+  for (std::uint64_t turn = 0; turn < 3 * kLineLength && served != ConnectionId{1}; ++turn) {
+    turns.note_reply(now, served, RequestId{1});
+    served = turns.take_granted(now).value_or(ConnectionId{});
+    EXPECT_TRUE(must_wait(newcomer++, kLarge));
+  }
+  EXPECT_EQ(served, ConnectionId{1});
+}
+
 TEST_F(Uploads, DoNotWaitForOthersThatLeaveTheNodeIdle) {
   EXPECT_TRUE(must_wait(10, kUploadWindowBytes));
   turns.note_spare_time(UploadTurns::kSpareLease / 2);
