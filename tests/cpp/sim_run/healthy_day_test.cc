@@ -1,10 +1,13 @@
 // Without a fault, concurrent clients of every kind see no error, however long they run. Timers,
 // clock readings and receipts that age only show over hours.
+//
+// The one exception is a conditional put that meets an unconditional one at the owners (I48).
 #include <gtest/gtest.h>
 
 #include <array>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -52,8 +55,6 @@ std::vector<AnyOperation> native_operations(const Bytes& key) {
                      .value = transaction},
       WriteOperation{
           .bucket = items, .key = item_key(key, {}), .kind = WriteKind::lock, .value = lock},
-      WriteOperation{
-          .bucket = "siblings", .key = key, .precondition = Precondition::if_absent, .value = "v"},
       RangeOperation{items, item_key(key, {}), {.count_max = 10}},
       ScanOperation{{"db1", "", "", 10}}};
   for (const char* bucket : {"siblings", "lww", "strong"}) {
@@ -65,6 +66,14 @@ std::vector<AnyOperation> native_operations(const Bytes& key) {
     all.emplace_back(GetOperation{bucket, key});
   }
   return all;
+}
+
+WriteOperation claim(const Bytes& key) {
+  return {.bucket = "siblings",
+          .key = key,
+          .precondition = Precondition::if_absent,
+          .value = "v",
+          .ttl = seconds(2)};
 }
 
 class HealthyCluster {
@@ -83,8 +92,9 @@ class HealthyCluster {
     simulation_.on_reply = [this](int, const Reply& reply) {
       --pending_;
       const auto* error = get_if<ErrorReply>(&reply.outcome);
-      if (error != nullptr && error->error.code != ErrorCode::condition_failed)
-        note(error->error.message);
+      const bool may_lose = beside_overwrites_.erase(reply.operation) != 0;
+      if (error == nullptr || error->error.code == ErrorCode::condition_failed) return;
+      if (!may_lose || error->losing_dot.counter == 0) note(error->error.message);
     };
   }
 
@@ -107,6 +117,9 @@ class HealthyCluster {
 
  private:
   void start_requests(int client, const Bytes& key) {
+    pending_ += 4;
+    beside_overwrites_.insert(simulation_.start(client, claim(key)));
+    for (const int rival : {0, 1, 2}) simulation_.start(rival, claim(key + "?"));
     for (AnyOperation& operation : native_operations(key)) {
       ++pending_;
       simulation_.start(client, std::move(operation));
@@ -145,6 +158,7 @@ class HealthyCluster {
 
   Random random_;
   int pending_ = 0;
+  std::set<OperationId> beside_overwrites_;
   Plan plan_;
   Simulation simulation_;
   Oracle oracle_{simulation_, plan_};
