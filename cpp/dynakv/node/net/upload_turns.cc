@@ -3,6 +3,13 @@
 #include <algorithm>
 
 namespace dynakv {
+namespace {
+
+/// The least window while a request has used half of its time. Writers gather at the slowest node,
+/// which must then take a larger share of the owners' time, or they would time out.
+constexpr std::size_t kLateWindowBytes = kUploadWindowBytes / 3;
+
+}  // namespace
 
 bool UploadTurns::must_wait(Instant now, ConnectionId connection,
                             const FrameReader::Unfinished& message, std::size_t kept_bytes) {
@@ -75,7 +82,12 @@ bool UploadTurns::has_room_for(Instant now, std::size_t bytes) {
     }
   }
   if (lacks_memory_ && lacks_memory_(bytes)) return false;
-  return turns_.empty() || turn_bytes_ + bytes <= window_.bytes(now);
+  return turns_.empty() || turn_bytes_ + bytes <= window_bytes(now);
+}
+
+std::size_t UploadTurns::window_bytes(Instant now) const {
+  const bool is_late = !arrivals_.empty() && now - arrivals_.begin()->first >= wait_max_ / 2;
+  return std::max(window_.bytes(now), is_late ? kLateWindowBytes : 0);
 }
 
 void UploadTurns::grant(Instant now, ConnectionId connection) {
@@ -98,7 +110,7 @@ std::optional<ConnectionId> UploadTurns::take_granted(Instant now) {
   const ConnectionId next = is_overdue ? arrivals_.begin()->second : line_.begin()->second;
   const std::size_t bytes = senders_.at(next).bytes;
   const bool has_room = has_room_for(now, bytes);
-  const bool is_paused = bytes > window_.bytes(now) && now < window_.pause_end();
+  const bool is_paused = bytes > window_bytes(now) && now < window_.pause_end();
   if ((!has_room || is_paused) && !is_overdue) return std::nullopt;
   if (now - senders_.at(next).waits_since >= kLongWait) long_waits_.insert(next);
   grant(now, next);

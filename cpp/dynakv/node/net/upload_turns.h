@@ -123,6 +123,7 @@ class UploadTurns {
   Turns::iterator end_turn(Instant now, Turns::iterator turn);
   void note_if_bystander(Instant now, ConnectionId connection);
   bool has_room_for(Instant now, std::size_t bytes);
+  std::size_t window_bytes(Instant now) const;
   void grant(Instant now, ConnectionId connection);
 
   Duration wait_max_ = kWaitMax;

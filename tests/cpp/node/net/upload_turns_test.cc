@@ -171,6 +171,24 @@ TEST_F(Uploads, ThatExceedTheWindowPauseWhilePeersSendTheirs) {
   EXPECT_EQ(turns.take_granted(now), ConnectionId{10});
 }
 
+TEST_F(Uploads, GetAWiderWindowBeforeTheyTimeOut) {
+  constexpr std::size_t kBytes = 1U << 20;
+  for (std::uint64_t i = 10; i < 100; ++i) must_wait(i, kBytes);
+  std::vector<ConnectionId> in_turn{ConnectionId{1}, ConnectionId{2}, ConnectionId{3},
+                                    ConnectionId{4}, ConnectionId{5}};
+  const Instant late = now + UploadTurns::kWaitMax / 2;
+  while (now < late) {
+    EXPECT_TRUE(now < Instant{} + seconds(2) || in_turn.size() <= 1);
+    now = now + milliseconds(100);
+    turns.note_reply(now, ConnectionId{200}, RequestId{1});
+    for (const ConnectionId each : std::exchange(in_turn, {})) {
+      turns.note_reply(now, each, RequestId{1});
+    }
+    while (const auto granted = turns.take_granted(now)) in_turn.push_back(*granted);
+  }
+  EXPECT_EQ(in_turn.size(), 3U);
+}
+
 TEST_F(Uploads, InPartsKeepTheirTurnWhenOthersPassThem) {
   for (std::uint64_t i = 1; i <= kLargeAtATime; ++i) turns.forget(ConnectionId{i});
   EXPECT_FALSE(must_wait(10, 0));
