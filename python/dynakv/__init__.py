@@ -80,6 +80,7 @@ from dynakv._core import Context, Layout, Member
 from dynakv._data.async_bucket import AsyncBucket, AsyncCollection
 from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.bucket import Bucket, Collection
+from dynakv._data.changes import DELETE, Deletion
 from dynakv._data.locks import AsyncLock, Lock
 from dynakv._data.requests import BucketProperties
 from dynakv._data.scopes import session_scope
@@ -91,6 +92,7 @@ from dynakv._server.config import NodeConfig
 from dynakv._server.node import Node
 from dynakv._server.status import NodeStatus, PeerStatus, Placement, copies_left
 from dynakv._sim.simulation import Simulation
+from dynakv._values.arrays import array_codec
 from dynakv._values.classes import class_codec
 from dynakv._values.codecs import Codec, bytes_codec, json_codec, str_codec
 from dynakv._values.key_dict import KeyDict
@@ -103,6 +105,7 @@ except _PackageNotFoundError:  # run from a source tree
     __version__ = "0+unknown"
 
 __all__ = [
+    "DELETE",
     "Activity",
     "Admin",
     "ArgumentTypeError",
@@ -138,6 +141,7 @@ __all__ = [
     "CounterOverflow",
     "DataLoss",
     "DatabaseStatus",
+    "Deletion",
     "DiskFull",
     "DiskUse",
     "Dot",
@@ -206,6 +210,7 @@ __all__ = [
     "VersionMismatch",
     "WrongType",
     "__version__",
+    "array_codec",
     "bytes_codec",
     "class_codec",
     "connect",

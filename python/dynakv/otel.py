@@ -24,7 +24,7 @@ except ModuleNotFoundError as _error:
 
 __all__ = ["instrument", "uninstrument"]
 
-_OF_KEYS = "get put delete update get_many put_many delete_many scan transact"
+_OF_KEYS = "get put delete update patch touch get_many put_many delete_many scan transact"
 _OF_TYPES = "get add expire ttl delete"
 # For each class and its async twin: the prefix of its operations' names, and its methods.
 _METHODS = {

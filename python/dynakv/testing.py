@@ -6,11 +6,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from itertools import combinations, permutations, product
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from dynakv._common.exceptions import ConfigError
 from dynakv._values.codecs import Codec
+from dynakv._values.read_back import first_difference
 from dynakv._values.results import Resolver
 from dynakv._values.siblings import Sibling
 
@@ -80,7 +82,7 @@ def check_resolver(
     shortest_first = sorted(known, key=lambda value: len(repr(value)))
 
     def compare(values: tuple[V, ...], one: V, other: V, when: str) -> None:
-        if key(one) != key(other):
+        if not _are_equal(key(one), key(other)):
             shown = " and ".join(map(repr, values))
             raise AssertionError(f"{name}: {shown} give {one!r}, but {other!r} when {when}")
 
@@ -101,6 +103,14 @@ def check_resolver(
         when = "the first two are merged first"
         compare((one, two, three), all_at_once, merge(first, three), when)
         known.pop()
+
+
+def _are_equal(one: Any, other: Any) -> bool:
+    """Unlike ``==``, this compares arrays, also within records and lists."""
+    with suppress(ValueError):  # an array has no truth value
+        if not hasattr(one, "shape"):
+            return bool(one == other)
+    return first_difference(one, other) is None
 
 
 def _sibling(value: V, known: list[V], codec: Codec[V] | None) -> Sibling[V]:

@@ -67,6 +67,16 @@ def ask_for_reports(
     return statuses
 
 
+def bytes_on_nodes(layout: Layout, names: Collection[str], bucket: bytes) -> Steps[dict[str, int]]:
+    """Return the size of a bucket's replicas on each of these members that answers, by name."""
+    sizes = {}
+    for member in layout.members:
+        if member.name in names:  # with all others skipped, it counts every slot that it owns
+            for status in (yield from ask_for_reports(layout, [member.id], bucket)).values():
+                sizes[member.name] = status["report"]["buckets"].get(bucket, (0, 0))[1]
+    return sizes
+
+
 def _current(statuses: dict[str, _core.StatusFields]) -> dict[str, _core.ReportFields]:
     """Leave out nodes with an older layout: they may disagree about owners and buckets."""
     newest = max((status["layout_version"] for status in statuses.values()), default=0)

@@ -22,7 +22,7 @@ from dynakv._data.async_bucket import AsyncBucket
 from dynakv._data.flows import Flow
 from dynakv._data.loop import Wakeup
 from dynakv._data.requests import PART, all_buckets
-from dynakv._values.classes import ClassLike, as_codec
+from dynakv._values.classes import ClassLike, OneClass, UnionOfClasses, as_codec
 from dynakv._values.codecs import Codec, bytes_codec
 from dynakv._values.results import Resolver
 
@@ -55,10 +55,20 @@ class AsyncClient(AsyncBucket[bytes]):
         name: str,
         *,
         conflict: Conflict | None = None,
-        codec: Codec[V] | ClassLike[V],
+        codec: Codec[V] | OneClass[V],
         resolver: Resolver[V] | None = None,
         **options: Unpack[OptionArguments],
     ) -> AsyncBucket[V]: ...
+    @overload
+    def bucket(
+        self,
+        name: str,
+        *,
+        conflict: Conflict | None = None,
+        codec: UnionOfClasses,
+        resolver: Resolver[Any] | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> AsyncBucket[Any]: ...
     @overload
     def bucket(
         self,

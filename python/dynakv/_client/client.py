@@ -20,7 +20,7 @@ from dynakv._common.options import DEFAULT_TIMEOUT, OptionArguments, RequestOpti
 from dynakv._data.bucket import Bucket
 from dynakv._data.flows import Flow
 from dynakv._data.requests import PART, BucketBase, all_buckets
-from dynakv._values.classes import ClassLike, as_codec
+from dynakv._values.classes import ClassLike, OneClass, UnionOfClasses, as_codec
 from dynakv._values.codecs import Codec, bytes_codec
 from dynakv._values.results import Resolver
 
@@ -88,10 +88,20 @@ class Client(Bucket[bytes]):
         name: str,
         *,
         conflict: Conflict | None = None,
-        codec: Codec[V] | ClassLike[V],
+        codec: Codec[V] | OneClass[V],
         resolver: Resolver[V] | None = None,
         **options: Unpack[OptionArguments],
     ) -> Bucket[V]: ...
+    @overload
+    def bucket(
+        self,
+        name: str,
+        *,
+        conflict: Conflict | None = None,
+        codec: UnionOfClasses,
+        resolver: Resolver[Any] | None = None,
+        **options: Unpack[OptionArguments],
+    ) -> Bucket[Any]: ...
     @overload
     def bucket(
         self,

@@ -23,17 +23,20 @@ from dynakv._core import Context
 from dynakv._data import many
 from dynakv._data.async_results import AsyncResults
 from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
+from dynakv._data.changes import AsyncChange, UpdateTtl
 from dynakv._data.conditions import context_and_condition, precondition
 from dynakv._data.flows import of_caller
 from dynakv._data.guesses import refuse_default, refuse_value
 from dynakv._data.kept_fields import kept_value
 from dynakv._data.locks import AsyncLock
 from dynakv._data.loop import Wakeup
+from dynakv._data.patch import Patch
 from dynakv._data.ranges import CollectionBase, Range, partition_keys
 from dynakv._data.requests import ATTEMPTS, PART, STRONG_ATTEMPTS, BucketBase
 from dynakv._data.scans import Scan, scan_steps
 from dynakv._data.transactions import AsyncTransaction, transact_async
-from dynakv._data.update import Update, UpdateTtl
+from dynakv._data.typed_base import touch
+from dynakv._data.update import Update
 from dynakv._data.watch import AsyncChanges, Watch
 from dynakv._values.codecs import Codec
 from dynakv._values.key_dict import KeyDict
@@ -168,7 +171,7 @@ class AsyncKeyOperations(BucketBase[V]):
     async def update(
         self,
         key: Key,
-        fn: Callable[[V | None], V] | Callable[[V | None], Awaitable[V]],
+        fn: AsyncChange[V],
         *,
         resolver: Resolver[V] | None = None,
         attempts: int = ATTEMPTS,
@@ -186,6 +189,33 @@ class AsyncKeyOperations(BucketBase[V]):
             ttl=ttl,
             allow_stale=allow_stale,
         )
+        return await self._run(update, fn)
+
+    @of_caller
+    async def patch(
+        self,
+        key: Key,
+        fields: Mapping[str, Any],
+        *,
+        resolver: Resolver[V] | None = None,
+        attempts: int = ATTEMPTS,
+        ttl: UpdateTtl = "keep",
+        **options: Unpack[OptionArguments],
+    ) -> GetResult[V]:
+        """Set some fields of a record; see `Bucket.patch`."""
+        patch = Patch(self, key, fields, options, resolver=resolver, attempts=attempts, ttl=ttl)
+        return await self._run(patch, patch.change)
+
+    async def touch(
+        self, key: Key, ttl: Seconds | datetime | None, **options: Unpack[OptionArguments]
+    ) -> bool:
+        """Set the expiry of a key, and return whether it exists; see `Bucket.touch`."""
+        wakeup = self._wakeup
+        return await wakeup.result_of(
+            touch(self, key, ttl, self._merged(options), wakeup.next_tag())
+        )
+
+    async def _run(self, update: Update[V], fn: AsyncChange[V]) -> GetResult[V]:
         tag = self._wakeup.next_tag
 
         async def finished(batch: _core.Batch) -> _core.Batch:

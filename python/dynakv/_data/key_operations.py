@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Mapping
 from datetime import datetime
 from typing import Any, Never, Self, TypeVar, Unpack, cast, overload
 
@@ -12,14 +12,17 @@ from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._core import Batch, Context
 from dynakv._data.bucket_many import BucketMany
+from dynakv._data.changes import DELETE, Change, Deletion, UpdateTtl
 from dynakv._data.conditions import context_and_condition
 from dynakv._data.connection import no_tag
 from dynakv._data.guesses import refuse_default, refuse_value
 from dynakv._data.kept_fields import kept_value
+from dynakv._data.patch import Patch
 from dynakv._data.requests import ATTEMPTS
 from dynakv._data.strong_requests import waited
 from dynakv._data.typed import Counter, Map, Set
-from dynakv._data.update import Update, UpdateTtl
+from dynakv._data.typed_base import touch
+from dynakv._data.update import Update
 from dynakv._data.watch import Changes, Watch
 from dynakv._values.codecs import Codec
 from dynakv._values.results import GetResult, PutResult, Resolver
@@ -241,7 +244,7 @@ class KeyOperations(BucketMany[V]):
     def update(
         self,
         key: Key,
-        fn: Callable[[V | None], V],
+        fn: Callable[[V | None], V | Deletion],
         *,
         resolver: Resolver[V] | None = None,
         attempts: int = ATTEMPTS,
@@ -267,7 +270,8 @@ class KeyOperations(BucketMany[V]):
         ----------
         fn : callable
             Takes the current value, or None if there is none, and returns the new value. If it
-            returns None for a key without a value, nothing is written.
+            returns None for a key without a value, nothing is written. If it returns
+            ``dynakv.DELETE``, the key is deleted, provided that it has not changed since the read.
         attempts : int
             The maximum number of attempts. By default, they continue until the timeout has passed.
             With `allow_stale`, or a resolver that loses nothing, the fifth is the last.
@@ -310,12 +314,83 @@ class KeyOperations(BucketMany[V]):
             ttl=ttl,
             allow_stale=allow_stale,
         )
+        return self._run(key, update, fn)
+
+    def patch(
+        self,
+        key: Key,
+        fields: Mapping[str, Any],
+        *,
+        resolver: Resolver[V] | None = None,
+        attempts: int = ATTEMPTS,
+        ttl: UpdateTtl = "keep",
+        **options: Unpack[OptionArguments],
+    ) -> GetResult[V]:
+        """Set some fields of a record, and keep its other fields and its expiry.
+
+        It is an `update`, and has that method's parameters, result and errors.
+
+        Parameters
+        ----------
+        fields : mapping
+            The new value of each field, by its key in a dict or its attribute in a class. A nested
+            record is replaced as a whole, and None is stored like any other value.
+
+        Raises
+        ------
+        NotFound
+            If the key has no value.
+        WrongType
+            If the handle's codec does not decode the value to a dict or an instance of a class.
+        ConfigError
+            If the class lacks one of the fields, or refuses its value.
+
+        Examples
+        --------
+        >>> users = kv.bucket("users", codec=dynakv.json_codec)
+        >>> _ = users.put("eve", {"city": "Oslo", "phone": "1"})
+        >>> users.patch("eve", {"city": "Rome"}).value
+        {'city': 'Rome', 'phone': '1'}
+        """
+        patch = Patch(self, key, fields, options, resolver=resolver, attempts=attempts, ttl=ttl)
+        return self._run(key, patch, patch.change)
+
+    def touch(
+        self, key: Key, ttl: Seconds | datetime | None, **options: Unpack[OptionArguments]
+    ) -> bool:
+        """Set the expiry of a key of any type, and return whether the key exists.
+
+        The value is not sent again, and a deleted or expired key stays absent.
+
+        Parameters
+        ----------
+        ttl : float, seconds, timedelta, datetime or None
+            The time until the key expires, or the timezone-aware time at which it does. None makes
+            the key permanent.
+
+        Raises
+        ------
+        ConfigError
+            Unless the bucket is ``crdt`` or ``strong``. Elsewhere, use ``update(ttl=)``.
+
+        Examples
+        --------
+        >>> _ = kv.admin.create_bucket("logins", conflict="crdt")
+        >>> _ = kv.bucket("logins").put("ann", b"token", ttl=60)
+        >>> kv.bucket("logins").touch("ann", ttl=3600)
+        True
+        """
+        return waited(touch(self, key, ttl, self._merged(options), 0))
+
+    def _run(self, key: Key, update: Update[V], fn: Change[V]) -> GetResult[V]:
         while True:
             if not update.take(lambda: self._update_get(key, update=update)):
                 continue
             if not update.apply(fn):
                 return update.found
             try:
+                if update.value is DELETE:
+                    return update.result(self._update_delete(key, update=update))
                 return update.result(self._update_put(key, update.value, update))
             except DynakvError as error:
                 if (pause := update.pause_after(error)) is not None:
@@ -327,14 +402,17 @@ class KeyOperations(BucketMany[V]):
                 else:
                     raise
 
-    # `viz.Recorder` wraps these two, and takes the key and the value from their arguments.
+    # `viz.Recorder` wraps these three, and takes the key and the value from their arguments.
     def _update_get(self, _key: Key, update: Update[V]) -> GetResult[V]:
         return update.got(_finished(update.start_read(0)))
 
     def _update_put(
-        self, _key: Key, _value: V, update: Update[V], *, as_sibling: bool = False
+        self, _key: Key, _value: object, update: Update[V], *, as_sibling: bool = False
     ) -> PutResult:
         return update.wrote(_finished(update.start_write(0, as_sibling=as_sibling)))
+
+    def _update_delete(self, _key: Key, update: Update[V]) -> PutResult:
+        return update.wrote(_finished(update.start_write(0)))
 
     def watch(
         self, key: Key, *, every: Seconds = 0.5, **options: Unpack[OptionArguments]

@@ -27,7 +27,8 @@ from dynakv._data.connection import NextTag
 from dynakv._data.kept_fields import Kept, kept_fields
 from dynakv._data.requests import BucketBase
 from dynakv._data.strong_requests import Waits
-from dynakv._values.codecs import Codec
+from dynakv._values.batches import ResultDict, ResultList
+from dynakv._values.codecs import Codec, advice_for
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult
 
@@ -139,6 +140,10 @@ def _iterated(what: str, given: object, advice: str) -> Iterable[Any]:
     return given
 
 
+def iterated_keys(given: object) -> Iterable[Any]:
+    return _iterated("keys", given, "a list of keys ([key] for a single key)")
+
+
 class _Keys(Generic[R]):
     """The keys of a get_many or delete_many.
 
@@ -148,7 +153,7 @@ class _Keys(Generic[R]):
 
     def __init__(self, given: object) -> None:
         self._outcomes: dict[bytes, R | DynakvError | None] = {}
-        for key in _iterated("keys", given, "a list of keys ([key] for a single key)"):
+        for key in iterated_keys(given):
             try:
                 self._outcomes[key_bytes(key)] = None
             except ArgumentTypeError:
@@ -159,10 +164,10 @@ class _Keys(Generic[R]):
 
     def outcomes(self, results: list[R | DynakvError]) -> KeyDict[R | DynakvError]:
         """Return the outcome of each key, in their order, given those of the good ones."""
-        outcomes = KeyDict(zip(self.good, results, strict=True))
+        outcomes = ResultDict(zip(self.good, results, strict=True))
         if len(outcomes) == len(self._outcomes):
             return outcomes
-        return KeyDict({key: error or outcomes[key] for key, error in self._outcomes.items()})
+        return ResultDict({key: error or outcomes[key] for key, error in self._outcomes.items()})
 
 
 class _Items(Generic[V]):
@@ -174,6 +179,8 @@ class _Items(Generic[V]):
     """
 
     def __init__(self, given: object, codec: Codec[V], *, if_absent: bool) -> None:
+        if hasattr(given, "columns") and advice_for(given):
+            raise ArgumentTypeError(f"put_many does not take a DataFrame; {advice_for(given)}")
         pairs = given.items() if isinstance(given, Mapping) else given
         self._places: list[bytes | DynakvError] = []
         values: dict[bytes, bytes] = {}
@@ -206,9 +213,9 @@ class _Items(Generic[V]):
     def outcomes(self, results: list[R | DynakvError]) -> list[R | DynakvError]:
         """Return the outcome of each item, in their order."""
         if len(results) == len(self._places):
-            return results
+            return ResultList(results)
         by_key = {key: result for (key, _), result in zip(self.good, results, strict=True)}
-        return [by_key[at] if isinstance(at, bytes) else at for at in self._places]
+        return ResultList(by_key[at] if isinstance(at, bytes) else at for at in self._places)
 
 
 def _pair(item: Any) -> tuple[Any, Any]:

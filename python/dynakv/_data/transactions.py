@@ -2,201 +2,51 @@
 
 from __future__ import annotations
 
-import heapq
+import asyncio
 import inspect
-import math
-from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator
-from dataclasses import replace
+from collections import defaultdict
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Generator,
+    Iterable,
+    Iterator,
+)
 from datetime import datetime
-from operator import attrgetter
 from typing import Any, Generic, TypeVar, cast, overload
 
 from dynakv import _core
 from dynakv._common.arguments import (
-    KEY_BYTES_MAX,
     Key,
     Seconds,
     check_number,
-    checked_value,
-    encode_key,
 )
-from dynakv._common.exceptions import ArgumentTypeError, ConditionFailed, ConfigError
-from dynakv._common.expiry import expiry_of
-from dynakv._common.item_keys import encode_sort_key
-from dynakv._common.names import name_bytes
+from dynakv._common.exceptions import (
+    ArgumentTypeError,
+    ConditionFailed,
+)
 from dynakv._common.options import RequestOptions
-from dynakv._common.portable import PortableGot
 from dynakv._common.reading import counted
 from dynakv._data.async_results import AsyncResults
-from dynakv._data.connection import NextTag, no_tag
+from dynakv._data.attempt import Attempt
+from dynakv._data.changes import (
+    AsyncChange,
+    Deletion,
+    UpdateTtl,
+    refuse_coroutine,
+)
+from dynakv._data.connection import no_tag
 from dynakv._data.loop import Wakeup
 from dynakv._data.ranges import Range
 from dynakv._data.requests import PART, BucketBase
-from dynakv._data.strong_requests import ITEMS_MAX, Page, Request, Waits, Write, waited
-from dynakv._values.classes import with_unknown_fields
-from dynakv._values.read_memory import Raws
+from dynakv._data.strong_requests import waited
+from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult
 
 V = TypeVar("V")
 D = TypeVar("D")
 R = TypeVar("R")
-
-# With more checks than this, a read first asks whether the partition has changed at all.
-_CHECKS_SENT_AT_ONCE = 16
-
-
-class Attempt(Generic[V]):
-    """What one run of a transaction's function has read and written."""
-
-    def __init__(self, keys: BucketBase[V], options: RequestOptions, next_tag: NextTag) -> None:
-        self._keys, self._options, self._next_tag = keys, options, next_tag
-        self._target = keys._name, keys._stored_key(b"")
-        self._state = 0
-        self._checks: list[tuple[bytes, int]] = []
-        self._range_checks: list[tuple[bytes, bytes, int]] = []
-        self._found: dict[bytes, _core.Got] = {}
-        # What ranges have returned, if a put may keep its unknown fields.
-        self._listed: dict[bytes, _core.Got] = {}
-        self._writes: dict[bytes, Write] = {}
-        self.is_over = False
-        #: Kept, because the function may catch it.
-        self.conflict: ConditionFailed | None = None
-
-    def get(self, key: Key) -> Waits[GetResult[V]]:
-        """Read an item, at most once."""
-        encoded = self._encoded(key)
-        if encoded in self._writes:
-            return self._own(self._writes[encoded])
-        if encoded not in self._found:
-            page = yield from self._read(Request(read=encoded))
-            _, version, got = page.items[0] if page.items else (b"", 0, self._absent(encoded))
-            self._checks.append((encoded, version))
-            self._found[encoded] = got
-        return self._keys._got(encoded, self._found[encoded])
-
-    def put(self, key: Key, value: V, ttl: Seconds | None, expires_at: datetime | None) -> None:
-        """Buffer a write."""
-        encoded, raw = self._keys._item(self._encoded(key), value)
-        if self._keys._keeps_fields and (olds := self._old_values(encoded)):
-            raw = checked_value(with_unknown_fields(self._keys._codec, encoded, raw, olds) or raw)
-        seconds, at_ms = expiry_of(ttl, expires_at)
-        content_type = name_bytes(self._keys._codec.content_type)
-        ttl_ms = math.ceil(seconds * 1000)
-        write = Write(encoded, False, raw, content_type, ttl_ms, at_ms)  # noqa: FBT003
-        self._writes[encoded] = write
-
-    def delete(self, key: Key) -> None:
-        """Buffer a delete."""
-        encoded = self._encoded(key)
-        self._writes[encoded] = Write(encoded, is_delete=True)
-
-    def unbounded(self, *, reverse: bool, limit: int | None, page_size: int) -> Range:
-        """Return the range of all keys."""
-        whole = Range(reverse=reverse, limit=limit, page_size=page_size)
-        return whole if self._target[1] else replace(whole, key_bytes_max=KEY_BYTES_MAX)
-
-    def range(self, wanted: Range) -> Iterator[_core.Batch | GetResult[V]]:
-        """Yield the range, with the writes that were buffered when each page was read."""
-        start, stop, left, reverse = wanted.start, wanted.stop, wanted.limit, wanted.reverse
-        while left != 0 and (stop is None or start < stop):
-            count = wanted.page_size if left is None else min(wanted.page_size, left)
-            page = yield from self._read(Request(range=(start, stop or b"", reverse, count)))
-            first, end = (page.next or start, stop) if reverse else (start, page.next or stop)
-            self._range_checks.append((first, end or b"", page.digest))
-            if self._keys._keeps_fields:
-                self._listed.update((key, got) for key, _, got in page.items)
-            items = self._with_own_writes(page, first, end, reverse=reverse)[:left]
-            yield from items
-            if not page.next:
-                return
-            start, stop = (start, page.next) if reverse else (page.next, stop)
-            left = None if left is None else left - len(items)
-
-    def commit(self) -> Waits[None]:
-        """Apply the writes. Without any, the last read has validated all the others."""
-        if self.conflict is not None:
-            raise self.conflict
-        if self._writes:
-            writes = list(self._writes.values())
-            yield from self._send(Request(0, self._checks, self._range_checks, writes))
-
-    def _old_values(self, key: bytes) -> Raws:
-        """Return what the transaction has read or written of a key."""
-        if (write := self._writes.get(key)) is not None:
-            return () if write.is_delete else (write.value,)
-        got = self._found.get(key) or self._listed.get(key)
-        return () if got is None else self._keys._got(key, got)._raws
-
-    def _encoded(self, key: Key) -> bytes:
-        self._check_open()
-        encoded = encode_sort_key(key) if self._target[1] else encode_key(key)
-        if not encoded:
-            raise ConfigError("a key must not be empty")
-        return encoded
-
-    def _check_open(self) -> None:
-        if self.is_over:
-            raise ConfigError(
-                "the transaction has ended; use it, and the iterators of its ranges, only within "
-                "the function that was passed to transact"
-            )
-
-    def _absent(self, key: bytes) -> _core.Got:
-        return _core.absent_got((self._keys._name, self._keys._stored_key(key)))
-
-    def _own(self, write: Write) -> GetResult[V]:
-        absent = self._keys._got(write.key, self._absent(write.key))
-        now_ms = round(self._keys._connection.wall_clock() * 1000)
-        at_ms = now_ms + write.ttl_ms if write.ttl_ms else write.expires_at_ms
-        if write.is_delete or 0 < at_ms <= now_ms:
-            return absent
-        when = PortableGot([], [], all_answered=False, strict=True, explain=None, read_at_ms=now_ms)
-        value = self._keys._codec.load(write.value, write.key)
-        return GetResult._made(absent, value, write.value, absent.context, when, at_ms)
-
-    def _with_own_writes(
-        self, page: Page, first: bytes, end: bytes | None, *, reverse: bool
-    ) -> list[GetResult[V]]:
-        stored = [
-            self._keys._got(key, got) for key, _, got in page.items if key not in self._writes
-        ]
-        own = [
-            found
-            for key, write in self._writes.items()
-            if first <= key and (end is None or key < end) and (found := self._own(write)).exists
-        ]
-        by_key = attrgetter("key")
-        own.sort(key=by_key, reverse=reverse)
-        return list(heapq.merge(stored, own, key=by_key, reverse=reverse))
-
-    def _read(self, request: Request) -> Waits[Page]:
-        self._check_open()
-        if self.conflict is not None:
-            raise self.conflict
-        count = len(self._checks) + len(self._range_checks)
-        if self._state and _CHECKS_SENT_AT_ONCE < count < ITEMS_MAX:
-            state = self._state
-            page = Page.of((yield from self._send(request)), self._target)
-            if page.state == state == self._state:
-                return page
-        while True:
-            count = len(self._checks) + len(self._range_checks)
-            checked = request._replace(checks=self._checks, range_checks=self._range_checks)
-            page = Page.of((yield from self._send(checked)), self._target)
-            # Otherwise a concurrent task's read has ended meanwhile, and was not validated.
-            if count == len(self._checks) + len(self._range_checks):
-                self._state = page.state
-                return page
-
-    def _send(self, request: Request) -> Waits[_core.Wrote]:
-        terms = self._keys._time(self._options), self._next_tag()
-        batch = _core.transact(self._keys._connection.native, [(self._target, request)], terms)
-        yield batch
-        try:
-            return batch.take_write()
-        except ConditionFailed as error:
-            error.result, self.conflict = None, error
-            raise
 
 
 class Transaction(Generic[V]):
@@ -221,6 +71,21 @@ class Transaction(Generic[V]):
         """Return an item's value, or `default` if it has none; see `get`."""
         found = self.get(key)
         return found.value if found.exists else default
+
+    def get_many(self, keys: Iterable[Key]) -> KeyDict[GetResult[V]]:
+        """Read several items as `get` does, in one round trip.
+
+        A second one validates them if another client writes to the partition at that moment.
+        """
+        return waited(self._attempt.get_many(keys))
+
+    def update(
+        self, key: Key, fn: Callable[[V | None], V | Deletion], *, ttl: UpdateTtl = "keep"
+    ) -> GetResult[V]:
+        """Read an item, and write what `fn` makes of its value; see `Bucket.update`."""
+        old, buffer = self._attempt.changing(self.get(key), ttl)
+        refuse_coroutine(value := fn(old))
+        return buffer(value)
 
     def put(
         self, key: Key, value: V, *, ttl: Seconds | None = None, expires_at: datetime | None = None
@@ -271,6 +136,8 @@ class AsyncTransaction(Generic[V]):
 
     def __init__(self, attempt: Attempt[V], wakeup: Wakeup) -> None:
         self._attempt, self._wakeup = attempt, wakeup
+        # Concurrent updates of one item would otherwise start from the same value.
+        self._updating: defaultdict[bytes, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     async def get(self, key: Key) -> GetResult[V]:
         """Read an item; see `Transaction.get`."""
@@ -284,6 +151,21 @@ class AsyncTransaction(Generic[V]):
         """Return an item's value, or `default` if it has none; see `Transaction.get`."""
         found = await self.get(key)
         return found.value if found.exists else default
+
+    async def get_many(self, keys: Iterable[Key]) -> KeyDict[GetResult[V]]:
+        """Read several items in one round trip; see `Transaction.get_many`."""
+        return await self._wakeup.result_of(self._attempt.get_many(keys))
+
+    async def update(
+        self, key: Key, fn: AsyncChange[V], *, ttl: UpdateTtl = "keep"
+    ) -> GetResult[V]:
+        """Read an item, and write what `fn`, which may be async, makes of its value."""
+        async with self._updating[self._attempt.encoded(key)]:
+            old, buffer = self._attempt.changing(await self.get(key), ttl)
+            value = fn(old)
+            return buffer(
+                cast("V | Deletion", await value if inspect.isawaitable(value) else value)
+            )
 
     def put(
         self, key: Key, value: V, *, ttl: Seconds | None = None, expires_at: datetime | None = None

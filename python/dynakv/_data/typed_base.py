@@ -13,7 +13,7 @@ from dynakv._common.expiry import expiry_of
 from dynakv._common.names import name_from
 from dynakv._common.options import OptionArguments, RequestOptions
 from dynakv._data import steps
-from dynakv._data.requests import BucketBase
+from dynakv._data.requests import BucketBase, reworded
 from dynakv._data.strong_requests import Waits
 from dynakv._values.classes import for_members
 from dynakv._values.codecs import Codec, json_codec
@@ -32,12 +32,39 @@ else:
     M = TypeVar("M")  # a set's members, or the values of a map's fields
 
 _FIELD = b"dynakv.field"
+_TYPED_KINDS = ("crdt", "strong")
 
 
 class Omitted(Enum):
     """The default of an argument for which None would hide a mistake."""
 
     ALL = "all"
+
+
+def touch(
+    bucket: BucketBase[Any],
+    key: Key,
+    ttl: Seconds | datetime | None,
+    options: RequestOptions,
+    tag: int,
+) -> Waits[bool]:
+    """See `Bucket.touch`."""
+    yield (batch := bucket._start_operate(encode_key(key), steps.expire(ttl), options, tag))
+    try:
+        return bool(batch.take_write().results[0])
+    except ConfigError as error:
+        # The bucket's kind is certain only after a reply.
+        if (
+            bucket._connection.native.has_layout
+            and (conflict := bucket.properties.conflict) not in _TYPED_KINDS
+        ):
+            reworded(
+                error,
+                f"bucket {bucket.name!r} has conflict={conflict!r}, where a new expiry rewrites "
+                "the value; use update(key, lambda value: value, ttl=SECONDS), or a bucket that "
+                "was created with conflict='crdt' or 'strong'",
+            )
+        raise
 
 
 class TypedKey:
@@ -155,7 +182,7 @@ class TypedKey:
         return (yield from self._asking(command, [name], options)) is not None
 
     def _check_bucket(self) -> None:
-        if (conflict := self._bucket.properties.conflict) not in ("crdt", "strong"):
+        if (conflict := self._bucket.properties.conflict) not in _TYPED_KINDS:
             raise ConfigError(
                 f"bucket {self._bucket.name!r} has conflict={conflict!r}; counters, sets and maps "
                 "need a bucket that was created with conflict='crdt' or 'strong'"

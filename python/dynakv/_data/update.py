@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import Generic, Literal, TypeVar, cast
+from typing import Generic, TypeVar, cast
 
 from dynakv import _core
-from dynakv._common.arguments import Key, Seconds, check_number, checked_value, encode_key
+from dynakv._common.arguments import Key, check_number, checked_value, encode_key
 from dynakv._common.exceptions import (
     ArgumentTypeError,
     ConditionFailed,
@@ -23,6 +23,16 @@ from dynakv._common.expiry import NEVER, expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._common.portable import PortableGot
 from dynakv._common.sources import using
+from dynakv._data.changes import (
+    DELETE,
+    AsyncChange,
+    Change,
+    Deletion,
+    UpdateTtl,
+    is_change,
+    new_expiry,
+    refuse_coroutine,
+)
 from dynakv._data.conditions import IF_CONTEXT, OPTIONAL_IF_CONTEXT, PLAIN
 from dynakv._data.connection import BACKOFF_MAX
 from dynakv._data.requests import ATTEMPTS, STRONG_ATTEMPTS, BucketBase
@@ -34,7 +44,6 @@ from dynakv._values.siblings import Sibling
 from dynakv.resolvers import merge_counters, union
 
 V = TypeVar("V")
-UpdateTtl = Seconds | Literal["keep"] | None
 
 # With `allow_stale`, the read waits for owners during this share of the timeout.
 _STALE_READ_SHARE = 0.5
@@ -49,7 +58,7 @@ def _without_replicas(read_at_ms: int, *, strict: bool = False) -> PortableGot:
 class Update(Generic[V]):
     """The attempts of one update."""
 
-    value: V
+    value: V | Deletion
     found: GetResult[V]
     _old: V | None
     _codec: Codec[V]
@@ -68,11 +77,9 @@ class Update(Generic[V]):
         allow_stale: bool,
     ) -> None:
         check_number("attempts", attempts, 1, 1_000_000)
-        if isinstance(ttl, str) and ttl != "keep":
-            raise ArgumentTypeError(f'ttl is {ttl!r}; use seconds, a timedelta, None or "keep"')
         if not isinstance(allow_stale, bool):
             raise ArgumentTypeError(f"allow_stale is {allow_stale!r}; use True or False")
-        self._expiry = None if isinstance(ttl, str) else expiry_of(ttl, None)
+        self._expiry = new_expiry(ttl)
         self._bucket = bucket
         self._options = bucket._merged(options)
         self._key = encode_key(key)
@@ -118,19 +125,19 @@ class Update(Generic[V]):
             )
         return True
 
-    def apply(self, fn: Callable[[V | None], V]) -> bool:
+    def apply(self, fn: Change[V]) -> bool:
         """Begin an attempt. Return False if there is nothing to write."""
         with using(self._bucket._connection.sources):
             value = fn(self._old_value())
-        if inspect.iscoroutine(value):
-            value.close()
-            raise ArgumentTypeError("an async function needs the update of connect_async()")
+        refuse_coroutine(value)
         return self._begin(value)
 
-    async def apply_async(self, fn: Callable[[V | None], V | Awaitable[V]]) -> bool:
+    async def apply_async(self, fn: AsyncChange[V]) -> bool:
         """The same for a function that may be async."""
         value = fn(self._old_value())
-        return self._begin(cast(V, await value if inspect.isawaitable(value) else value))
+        return self._begin(
+            cast("V | Deletion", await value if inspect.isawaitable(value) else value)
+        )
 
     def _old_value(self) -> V | None:
         found = self.found
@@ -141,20 +148,22 @@ class Update(Generic[V]):
     def _absent(self) -> GetResult[V]:
         bucket = self._bucket
         now_ms = round(bucket._connection.wall_clock() * 1000)
-        absent = GetResult(self._key, _without_replicas(now_ms), bucket._codec, bucket._resolver)
-        absent._context = _core.empty_context(bucket._name, bucket._stored_key(self._key))
+        context = _core.empty_context(bucket._name, bucket._stored_key(self._key))
+        return self._without_value(_without_replicas(now_ms), context)
+
+    def _without_value(self, got: PortableGot, context: _core.Context) -> GetResult[V]:
+        absent = GetResult(self._key, got, self._bucket._codec, self._bucket._resolver)
+        absent._context = context
         return absent
 
-    def _begin(self, value: V) -> bool:
-        if value is None and not self.found.exists:
+    def _begin(self, value: V | Deletion) -> bool:
+        if not is_change(self.found, self._old, value):
             return False
-        if value is None and self._old is not None:
-            raise ArgumentTypeError(
-                f"the function of update() returned None for {self._key[:100]!r}, so nothing was "
-                "written; return the new value, or call delete()"
-            )
         self._attempt += 1
         self.value = value
+        if value is DELETE:
+            self._may_skip_condition = False
+            return True
         self._raw = checked_value(self._codec.dump(value, self._key))
         is_safe = self._allows_stale or self._loses_nothing()
         self._may_skip_condition = is_safe and self._keeps_siblings()
@@ -180,6 +189,10 @@ class Update(Generic[V]):
 
     def start_write(self, tag: int, *, as_sibling: bool = False) -> _core.Batch:
         found = self.found
+        if self.value is DELETE:
+            return self._bucket._start_delete(
+                self._key, self._options, tag, found.context, IF_CONTEXT
+            )
         condition = OPTIONAL_IF_CONTEXT if self._may_skip_condition else IF_CONTEXT
         if as_sibling or isinstance(found._got, PortableGot):
             condition = PLAIN
@@ -189,11 +202,14 @@ class Update(Generic[V]):
 
     def pause_after(self, error: DynakvError) -> float | None:
         """Return the seconds before the next attempt; None if none follows this error."""
-        is_repeated = not self._is_last() and isinstance(error, ConditionFailed)
+        is_conflict = isinstance(error, ConditionFailed) and not error.in_doubt
+        is_repeated = is_conflict and not self._is_last()
         return self._bucket._connection.backoff(self._attempt) if is_repeated else None
 
     def may_add_sibling(self, error: DynakvError) -> bool:
         """Whether the value may be written without the condition that has failed."""
+        if self.value is DELETE:
+            return False
         may_be_stale = self._reads_one_owner and not self.found.strict
         is_last_resort = self._is_last() and self._resolver is not None and not may_be_stale
         if not self._may_skip_condition and not (is_last_resort and self._keeps_siblings()):
@@ -214,15 +230,19 @@ class Update(Generic[V]):
         return is_built_in and self._resolver is not merge_counters and not self._may_yield_early()
 
     def wrote(self, write: _core.Batch) -> PutResult:
+        if self.value is DELETE:
+            return self._bucket._deleted(self._key, write)
         return self._bucket._wrote((self._key, self._raw), write, has_kept=True)
 
     def result(self, wrote: PutResult) -> GetResult[V]:
         found, expiry = self.found, self._expiry
+        when = _without_replicas(found._read_at_ms, strict=found.strict and wrote.strict)
+        if self.value is DELETE:
+            return self._without_value(when, wrote.context)
         if expiry is None:
             at_ms = found._expires_at_ms
         else:  # an estimate: the coordinator's clock sets the stored time
             at_ms = found._read_at_ms + round(expiry.ttl * 1000) if expiry.ttl else NEVER
-        when = _without_replicas(found._read_at_ms, strict=found.strict and wrote.strict)
         return GetResult._made(found, self.value, self._raw, wrote.context, when, at_ms)
 
     def _keeps_siblings(self) -> bool:

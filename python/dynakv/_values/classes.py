@@ -11,7 +11,7 @@ import functools
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from types import UnionType
-from typing import Any, Protocol, TypeAlias, TypeVar
+from typing import Any, Protocol, TypeAlias, TypeVar, overload
 
 from dynakv._common.escapes import printable
 from dynakv._common.exceptions import ArgumentTypeError
@@ -36,10 +36,17 @@ class _Adapter(Protocol[V_co]):
     def validate_json(self, data: bytes, /) -> V_co: ...
 
 
-ClassLike: TypeAlias = type[V] | _Adapter[V] | UnionType
+OneClass: TypeAlias = type[V] | _Adapter[V]
+# Type checkers take `A | B` for either a UnionType or `type[A]`, so they cannot name its values.
+UnionOfClasses: TypeAlias = UnionType | type[Any]
+ClassLike: TypeAlias = OneClass[V] | UnionType
 
 
-def class_codec(cls: ClassLike[V], *, keep_unknown_fields: bool = True) -> Codec[V]:
+@overload
+def class_codec(cls: OneClass[V], *, keep_unknown_fields: bool = True) -> Codec[V]: ...
+@overload
+def class_codec(cls: UnionOfClasses, *, keep_unknown_fields: bool = True) -> Codec[Any]: ...
+def class_codec(cls: ClassLike[Any], *, keep_unknown_fields: bool = True) -> Codec[Any]:
     """Return the codec that stores instances of a class as JSON.
 
     Passing the class itself as a bucket's ``codec`` has the same effect as the default options.

@@ -109,14 +109,28 @@ def _left_behind(_: object) -> Any:
     )
 
 
+def advice_for(value: object) -> str:
+    """Return the way to store an array or a table; "" for any other value."""
+    package, name = type(value).__module__.partition(".")[0], type(value).__name__
+    if (package, name) == ("numpy", "ndarray"):
+        return "use client.bucket(name, codec=dynakv.array_codec)"
+    if package == "pandas" and name in ("DataFrame", "Series"):
+        return "store rows with dynakv.frames.put_frame(bucket, frame)"
+    return ""
+
+
 def _encode_bytes(value: object) -> bytes:
     if isinstance(value, bytes):
         return value
     if isinstance(value, (bytearray, memoryview)):
         return bytes(value)
     raise ArgumentTypeError(
-        f"values in this bucket must be bytes, not {type(value).__name__}; encode it, or choose a "
-        "codec: client.bucket(name, codec=dynakv.str_codec or dynakv.json_codec)"
+        f"values in this bucket must be bytes, not {type(value).__name__}; "
+        + (
+            advice_for(value)
+            or "encode it, or choose a codec: client.bucket(name, codec=dynakv.str_codec or "
+            "dynakv.json_codec)"
+        )
     )
 
 
@@ -137,9 +151,9 @@ def _json_text(value: Any, **form: Any) -> str:
     try:
         return json.dumps(value, ensure_ascii=False, separators=(",", ":"), **form)
     except TypeError as error:
+        advice = advice_for(value) or "use dict, list, str, numbers, bool and None"
         raise ArgumentTypeError(
-            f"values in this bucket must be JSON-serializable: {error}; use dict, list, str, "
-            "numbers, bool and None"
+            f"values in this bucket must be JSON-serializable: {error}; {advice}"
         ) from error
 
 

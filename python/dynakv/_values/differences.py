@@ -1,12 +1,14 @@
-"""The fields in which the values of siblings differ, in a few words each."""
+"""The fields and places in which the values of siblings differ, in a few words each."""
 
 from __future__ import annotations
 
 import json
 import os
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
+from dynakv._common.reading import readable
 from dynakv._values.records import fields_of
 
 Path = tuple[str, ...]
@@ -14,6 +16,7 @@ Path = tuple[str, ...]
 _ABSENT = object()
 _DEPTH_MAX = 8
 _TEXT_MAX = 60
+_SHORT_LIST = 8
 _CONTEXT = 10  # characters that are kept of a long beginning which all values share
 
 
@@ -63,13 +66,48 @@ def field_texts(values: Sequence[object], paths: Sequence[Path]) -> list[list[st
     return [None if record is None else next(rows) for record in records]
 
 
-def _document(value: object) -> Mapping[str, Any] | None:
+def excerpts(values: Sequence[object]) -> list[str]:
+    """Return each value from the place where it differs; nothing if all are short enough to read.
+
+    Examples
+    --------
+    >>> excerpts(["to be continued " * 9 + end for end in ("today", "never")])
+    ['…continued today', '…continued never']
+    >>> excerpts([[0] * 90 + [1], [0] * 90 + [2]])
+    ['[at 90: 1] of 91 items', '[at 90: 2] of 91 items']
+    """
+    parsed = list(map(_parsed, values))
+    if all(isinstance(each, list) for each in parsed):
+        texts, short = list(map(_text, parsed)), _texts(parsed)
+    else:
+        texts = list(map(whole_text, values))
+        short = [_cut(_from_difference(text, set(texts))) for text in texts]
+    return short if len(set(texts)) > 1 and max(map(len, texts)) > _TEXT_MAX else []
+
+
+def whole_text(value: object) -> str:
+    """Return text and bytes as they are, and any other value as JSON."""
+    if isinstance(value, bytes):
+        return readable(value)
+    return value if isinstance(value, str) else _text(value)
+
+
+def _parsed(value: object) -> object:
+    """Return JSON text as its content, and a tuple or an array as a list."""
     if isinstance(value, (bytes, str)):
-        try:
-            value = json.loads(value)
-        except (ValueError, RecursionError):
-            return None
-    return _record(value)
+        with suppress(ValueError, RecursionError):
+            return json.loads(value)
+    return _listed(value)
+
+
+def _listed(value: Any) -> object:
+    if hasattr(value, "tolist"):
+        return value.tolist()
+    return list(value) if isinstance(value, tuple) else value
+
+
+def _document(value: object) -> Mapping[str, Any] | None:
+    return _record(_parsed(value))
 
 
 def _record(value: object) -> Mapping[str, Any] | None:
@@ -96,7 +134,7 @@ def _text(value: object) -> str:
     def plain(other: object) -> object:
         if isinstance(other, (set, frozenset)):
             return sorted(other, key=repr)
-        return _record(other) or str(other)
+        return _listed(other) if hasattr(other, "tolist") else _record(other) or str(other)
 
     if value is _ABSENT:
         return "(absent)"
@@ -110,13 +148,26 @@ def _texts(values: Sequence[object]) -> list[str]:
     texts = list(map(_text, values))
     if max(map(len, texts), default=0) <= _TEXT_MAX // 2:
         return texts
-    lists = [list(map(_text, each)) for each in values if isinstance(each, (list, tuple))]
+    lists = [list(map(_text, it)) for it in map(_listed, values) if isinstance(it, list)]
+    if len(lists) == len(values) and (placed := _by_position(lists)):
+        return placed
     common = set.intersection(*map(set, lists)) if len(lists) == len(values) else set()
     own = [[item for item in each if item not in common] for each in lists]
     short = [f"[{', '.join([f'{len(common)} shared', *each])}]" for each in own]
     if not common or not any(own) or len(set(map(_cut, short))) < len(set(texts)):
         short = [_from_difference(text, set(texts)) for text in texts]
     return list(map(_cut, short))
+
+
+def _by_position(lists: Sequence[Sequence[str]]) -> list[str]:
+    """Name the positions at which long vectors of one length differ, if that tells them apart."""
+    lengths = set(map(len, lists))
+    if len(lengths) > 1 or min(lengths) <= _SHORT_LIST or lists[0][0].startswith('"'):
+        return []
+    places = [at for at, items in enumerate(zip(*lists, strict=True)) if len(set(items)) > 1]
+    shown = [", ".join(f"at {at}: {each[at]}" for at in places[:_SHORT_LIST]) for each in lists]
+    texts = [_cut(f"[{text}] of {min(lengths):,} items") for text in shown]
+    return texts if places and len(set(texts)) == len(set(map(tuple, lists))) else []
 
 
 def _from_difference(text: str, others: set[str]) -> str:

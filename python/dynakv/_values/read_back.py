@@ -70,6 +70,8 @@ def _comparable(value: Any) -> Any:
 
 
 def _are_equal(given: Any, read: Any) -> bool:
+    if getattr(given, "shape", ()) != getattr(read, "shape", ()):  # `==` would broadcast them
+        return False
     outcome = given == read
     if hasattr(outcome, "all"):  # an array
         return bool((outcome | ((given != given) & (read != read))).all())

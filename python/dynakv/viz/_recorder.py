@@ -121,11 +121,10 @@ class Recorder:
             )
         who = name, client
         for verb in ("get", "put", "delete"):
-            setattr(client, verb, self._recording(getattr(client, verb), verb, who))
+            for method in verb, f"_update_{verb}":
+                setattr(client, method, self._recording(getattr(client, method), verb, who))
         vars(client)["_confirmed_get"] = self._recording(client._confirmed_get, "get", who)
         for verb in ("get", "put"):
-            step = f"_update_{verb}"
-            setattr(client, step, self._recording(getattr(client, step), verb, who))
             if hasattr(client, f"start_{verb}"):
                 start = getattr(client, f"start_{verb}")
                 setattr(client, f"start_{verb}", self._starting(start, verb, who))

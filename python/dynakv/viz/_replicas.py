@@ -14,7 +14,8 @@ from dynakv._common.reading import counted, readable
 from dynakv._common.tables import table
 from dynakv._sim.operation_words import contents
 from dynakv._sim.simulation import Simulation
-from dynakv._values.differences import differing_paths, field_texts
+from dynakv._values.codecs import Codec
+from dynakv._values.differences import differing_paths, excerpts, field_texts, whole_text
 from dynakv._values.results import GetResult
 from dynakv.viz._figure import Figure
 from dynakv.viz._placement import placement
@@ -22,18 +23,20 @@ from dynakv.viz._sources import (
     ITS_BUCKET,
     Key,
     bucket_for,
+    codec_of,
     collection_of,
     connection_of,
     layout_of,
     members_of,
     natural,
 )
-from dynakv.viz._style import WIDTH, color, cross, label, member_marker, page
+from dynakv.viz._style import WIDTH, color, cross, label, member_marker, page, wrap
 from dynakv.viz._svg import Element, group
 
 _ROWS_MAX = 24  # in a larger cluster, nodes that have nothing to do with the key are omitted
 _BOXES_MAX = 4
 _FIELDS_MAX, _LISTED_MAX = 3, 8
+_TEXT_MAX, _LINES_MAX, _LINE = 360, 4, 16
 _TOP, _PITCH = 84.0, 46.0
 
 Row = dict[str, Any]
@@ -42,8 +45,9 @@ Row = dict[str, Any]
 def replicas(sim: object, key: Key, *, bucket: str = ITS_BUCKET) -> Figure:
     """Draw the versions of a key that each node has stored, and the hints that it keeps.
 
-    A version has the same colour wherever it is stored. Of JSON objects, the fields in which they
-    differ are shown. Looking repairs nothing, and does not affect a simulation's run.
+    A version has the same colour wherever it is stored. Values are shown as a handle's codec
+    decodes them, and only where they differ if they are records or long. Looking repairs nothing,
+    and does not affect a simulation's run.
 
     Parameters
     ----------
@@ -91,28 +95,31 @@ def replicas_figure(source: object, key: bytes, bucket: str, width: int) -> Figu
     roles = dict.fromkeys(names, "fallback")
     roles |= dict.fromkeys(place.others, "new owner" if layout.stage == "moving" else "old owner")
     roles |= {name: f"owner {i}" for i, name in enumerate(place.owners, 1)}
-    differing = _differing_fields(held)
+    texts = _texts(held, codec_of(source, bucket))
     rows: list[Row] = [
         {
             "node": each.node,
             "index": number if at is not None else names.index(each.node),
             "role": roles.get(each.node, "not a member"),
             "state": states[each.node],
-            "versions": _versions(each.stored, differing),
-            "hints": [{"owner": to, "versions": _versions(it, differing)} for to, it in each.hints],
+            "versions": _versions(each.stored, texts),
+            "hints": [{"owner": to, "versions": _versions(it, texts)} for to, it in each.hints],
             "other_hints": each.other_hints,
         }
         for number, each in enumerate(held)
     ]
     unknown = [each.node for each in held if each.problem and each.node in place.owners]
-    known = [_content(it.stored) for it in held if it.node in place.owners and not it.problem]
-    agree = all(each == known[0] for each in known)
-    words = f"The owners{' that answer' if unknown else ''} {'agree' if agree else 'differ'}."
-    words = words if known else "No owner answers."
+    known = [it.stored for it in held if it.node in place.owners and not it.problem]
+    agree = all(_content(each) == _content(known[0]) for each in known)
+    siblings = max((len(each.siblings) for each in known if each is not None), default=0)
+    words = (
+        _verdict(siblings, agree=agree, is_partial=bool(unknown)) if known else "No owner answers."
+    )
     words += f" Waiting: {counted(sum(len(row['hints']) for row in rows), 'hint')} for this key."
     title = f"Replicas of {place.key}" + ("" if bucket == "default" else f" in bucket {bucket}")
     title += "" if at is None else f" at {at:.2f} s"
     data = {"figure": "replicas", "key": place.key, "at": at, "agree": agree and not unknown}
+    data["in_conflict"] = siblings > 1
     shown = rows
     if len(rows) > _ROWS_MAX:
         shown = [r for r in rows if r["role"].startswith("owner") or r["versions"] or r["hints"]]
@@ -140,14 +147,36 @@ def _simulated(sim: Simulation, key: bytes, bucket: str) -> list[Holding]:
     ]
 
 
-def _differing_fields(held: Sequence[Holding]) -> dict[bytes, str]:
-    """Return a text for each stored value, if they are JSON objects that differ."""
+def _verdict(siblings: int, *, agree: bool, is_partial: bool) -> str:
+    owners = "owners that answer" if is_partial else "owners"
+    if siblings < 2:
+        return f"The {owners} {'agree' if agree else 'differ'}."
+    if agree:
+        return f"Conflict: the {owners} hold the same {siblings} siblings."
+    return f"Conflict: the {owners} differ, and hold up to {siblings} siblings."
+
+
+def _texts(held: Sequence[Holding], codec: Codec[Any]) -> dict[bytes, str]:
+    """Return a text for each plain value, which tells it from the others."""
     results = [it for each in held for it in (each.stored, *(hint for _, hint in each.hints))]
     plain = [it for it in results if it is not None and it.type == "value"]
-    values = list(dict.fromkeys(sibling.raw for it in plain for sibling in it.siblings))
-    paths = differing_paths(values)[:_FIELDS_MAX]
-    texts = field_texts(values, paths) if paths else []
-    return {value: ", ".join(each or ()) for value, each in zip(values, texts, strict=False)}
+    raws = list(dict.fromkeys(sibling.raw for it in plain for sibling in it.siblings))
+    values = [_decoded(raw, codec) for raw in raws]
+    if paths := differing_paths(values)[:_FIELDS_MAX]:
+        texts = [", ".join(each or ()) for each in field_texts(values, paths)]
+    else:
+        texts = excerpts(values) or list(map(whole_text, values))
+    return {
+        raw: text[:_TEXT_MAX] + "…" * (len(text) > _TEXT_MAX)
+        for raw, text in zip(raws, texts, strict=True)
+    }
+
+
+def _decoded(raw: bytes, codec: Codec[Any]) -> object:
+    try:
+        return codec.decode(raw)
+    except Exception:  # a value that the codec refuses is still worth a look
+        return raw
 
 
 def _content(stored: GetResult[bytes] | None) -> object:
@@ -159,13 +188,14 @@ def _content(stored: GetResult[bytes] | None) -> object:
     return [(it.dot, it.raw) for it in stored.siblings]
 
 
-def _versions(stored: GetResult[bytes] | None, differing: dict[bytes, str]) -> list[dict[str, str]]:
+def _versions(stored: GetResult[bytes] | None, texts: dict[bytes, str]) -> list[dict[str, str]]:
     if stored is None:
         return []
     if not stored.exists:
         return [{"dot": "", "value": "(deleted)"}]
+    texts = texts if stored.type == "value" else {}
     pairs = zip(stored.siblings, contents(stored), strict=False)
-    return [{"dot": str(it.dot or ""), "value": differing.get(it.raw, text)} for it, text in pairs]
+    return [{"dot": str(it.dot or ""), "value": texts.get(it.raw, text)} for it, text in pairs]
 
 
 def _versions_text(holder: Row) -> str:
@@ -190,14 +220,17 @@ def _draw(title: str, words: str, rows: list[Row], width: int) -> Element:
     is_long = any(len(value) > (10 if is_crowded else width / 32) for value in values.values())
     listed = sorted(values)[:_LISTED_MAX] if is_long else []
     bottom = _TOP + _PITCH * len(rows) + 10
-    root = page(bottom + 20 * len(listed), title, words, words, width)
-    for number, dot in enumerate(listed):
-        y = bottom + 20 * number
-        root.add(
-            Element("rect", x=20, y=y - 4, width=16, height=12, rx=2, fill=fills[dot]),
-            label(dot, 44, y + 6, "soft small"),
-            label(values[dot], 136, y + 6, width=width - 152),
+    legend = group()
+    for dot in listed:
+        legend.add(
+            Element("rect", x=20, y=bottom - 4, width=16, height=12, rx=2, fill=fills[dot]),
+            label(dot, 44, bottom + 6, "soft small"),
         )
+        for line in wrap(values[dot], width - 152, 12, _LINES_MAX):
+            legend.add(label(line, 136, bottom + 6, width=width - 152))
+            bottom += _LINE
+        bottom += 4
+    root = page(bottom, title, words, words, width).add(legend)
     versions_x, hints_x = 62 + width / 8, width * 0.69
     root.add(
         label("stored versions", versions_x, _TOP - 8, "soft small"),

@@ -14,7 +14,7 @@ from dynakv._common.tables import table
 from dynakv.viz._figure import Figure
 from dynakv.viz._placement import Placement, placement
 from dynakv.viz._ring_circle import ARCS, BINS, BOTTOM, circle, thin_words
-from dynakv.viz._ring_nodes import Cluster, chosen_nodes, nodes_and_arrows
+from dynakv.viz._ring_nodes import Cluster, chosen_nodes, legend, nodes_and_arrows
 from dynakv.viz._ring_slots import further_keys, magnified
 from dynakv.viz._sources import (
     ITS_BUCKET,
@@ -98,7 +98,7 @@ def ring(
         title += f"; {counted(owned.slots_changed, 'slot')} moving"
     place = marked[0] if marked else _example(owners, owned, shown)
     drawn = chosen_nodes(cluster, place, shown)
-    notes, bottom = group(), BOTTOM
+    notes, bottom = group(legend(cluster, place, BOTTOM + 12)), BOTTOM + 22
     for note in _notes(cluster, drawn, shown, fold):
         notes.add(label(note, WIDTH / 2, bottom + 12, "soft", anchor="middle", width=WIDTH - 24))
         bottom += 18

@@ -16,6 +16,7 @@ NODES_MAX = 30
 _FALLBACKS_MAX = 2  # beyond those that stand in
 _ROOMY_MAX = 8  # nodes on one side that can have two lines each
 _ORBIT = OUTER + 11
+_LEGEND_STEP = 170.0
 _HUB = (74.0, 21.0)  # half the size of the key's box
 
 Point = tuple[float, float]
@@ -80,8 +81,30 @@ def nodes_and_arrows(cluster: Cluster, names: Sequence[str], place: Placement) -
             at = (CENTER[0] + side * math.sqrt(_ORBIT**2 - rise**2), CENTER[1] + rise)
             role = roles.get(name, "")
             node = _node(cluster, name, role, at, is_roomy=half <= _ROOMY_MAX)
-            made.add(node.add(_arrow(at, role, is_down=cluster.is_down(name))) if role else node)
+            if role:
+                node.add(_arrow(CENTER, at, role, is_down=cluster.is_down(name), short=10))
+            made.add(node)
     return made.add(_hub(place))
+
+
+def legend(cluster: Cluster, place: Placement, y: float) -> Element:
+    """Return a row that explains the styles of line which the figure has."""
+    roles = cluster.roles(place)
+    up = [role for name, role in roles.items() if not cluster.is_down(name)]
+    entries = [("the key's slot", "")]
+    if any(not role.startswith("fallback") for role in up):
+        entries.append(("stores the key", "owner"))
+    if any(role.startswith("fallback") for role in up):
+        entries.append(("idle fallback", "fallback"))
+    if len(up) < len(roles):
+        entries.append(("node is down", "down"))
+    made, x = group(class_="legend"), (WIDTH - _LEGEND_STEP * len(entries)) / 2
+    for words, role in entries:
+        start, end = (x + 10, y - 4), (x + 50, y - 4)
+        line = _arrow(start, end, role, is_down=role == "down") if role else _dotted(start, end)
+        made.add(line, label(words, x + 58, y, "small"))
+        x += _LEGEND_STEP
+    return made
 
 
 def pin(at: Point, text: str = "") -> Element:
@@ -92,11 +115,15 @@ def pin(at: Point, text: str = "") -> Element:
     return made
 
 
-def _arrow(to: Point, role: str, *, is_down: bool) -> Element:
+def _arrow(start: Point, end: Point, role: str, *, is_down: bool, short: float = 0) -> Element:
     is_idle = role.startswith("fallback")
     stroke = BAD if is_down else None
     width = 1.2 if is_idle or is_down else 2.4
-    return arrow(CENTER, to, stroke=stroke, dashed=is_idle or is_down, width=width, short=10)
+    return arrow(start, end, stroke=stroke, dashed=is_idle or is_down, width=width, short=short)
+
+
+def _dotted(start: Point, end: Point) -> Element:
+    return Element("path", d=path([start, end]), class_="line dotted")
 
 
 def _hub(place: Placement) -> Element:
@@ -106,7 +133,7 @@ def _hub(place: Placement) -> Element:
         heading, remark = f"slot {place.slot} ●", "an example"
     at = position(place.slot)
     return group(
-        Element("path", d=path([CENTER, at]), class_="line dotted"),
+        _dotted(CENTER, at),
         pin(at),
         Element(
             "rect",

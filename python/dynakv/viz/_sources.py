@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Protocol, cast
 
 from dynakv._admin.admin import Admin
+from dynakv._admin.bucket_stats import bytes_on_nodes
 from dynakv._admin.ownership import OwnersLike
 from dynakv._admin.sick_nodes import symptoms
 from dynakv._common.arguments import bucket_name
-from dynakv._common.exceptions import ArgumentTypeError, ClosedError
+from dynakv._common.exceptions import ArgumentTypeError, AuthError, ClosedError
 from dynakv._common.reading import by_name
 from dynakv._data.connection import Connection
 from dynakv._data.ranges import CollectionBase
@@ -19,6 +20,7 @@ from dynakv._data.requests import BucketBase
 from dynakv._local.cluster import LocalCluster
 from dynakv._server.status import state_in_words
 from dynakv._sim.simulation import Simulation
+from dynakv._values.codecs import Codec, bytes_codec
 
 SLOT_COUNT = 1 << 14  # kSlotCount of the core
 
@@ -95,6 +97,11 @@ def collection_of(source: object) -> bytes | None:
     return source.partition_key if isinstance(source, CollectionBase) else None
 
 
+def codec_of(source: object, bucket: str) -> Codec[Any]:
+    """Return the codec of a handle on this bucket, or else that of bytes."""
+    return source.codec if isinstance(source, BucketBase) and source.name == bucket else bytes_codec
+
+
 @contextmanager
 def connection_of(source: object) -> Iterator[Connection | None]:
     """Yield a connection to the source's nodes, if it has any that answer requests."""
@@ -115,6 +122,15 @@ def states_of(source: object) -> dict[str, str]:
     symptom = symptoms(nodes)
     words = {node.name: state_in_words(node, symptom[node.id]) for node in nodes}
     return {name: "running" if it in _RUNNING else it for name, it in words.items()}
+
+
+def stored_bytes(source: object, bucket: str, names: Collection[str]) -> dict[str, int]:
+    """Return how much of a bucket these members hold, as far as the source can ask them."""
+    with suppress(AuthError, ClosedError), connection_of(source) as connection:
+        if connection is not None:
+            steps = bytes_on_nodes(connection.native.layout(), names, bucket_name(bucket))
+            return Admin(connection)._run(steps, connection.timeout)
+    return {}
 
 
 def owners_of_slots(layout: LayoutLike, bucket: str) -> Sequence[Sequence[str]]:

@@ -112,7 +112,7 @@ def _lines(version: Version, fields: list[str] | None, width: float) -> list[str
     if version.dot is None:
         return ["(no value)"]
     if fields is None:
-        return wrap(version.value[:400], width - 16, 12, _LINES_MAX)
+        return wrap(version.excerpt or version.value[:400], width - 16, 12, _LINES_MAX)
     share = _LINES_MAX // len(fields)
     return [line for field in fields for line in wrap(field, width - 16, 12, share)]
 

@@ -25,6 +25,7 @@ class Version:
     dot: Dot | None
     context: Context | None
     value: str = ""
+    excerpt: str = ""  # of a long sibling, the place where it differs from the others
     writer: str = ""
     node: str = ""
     present: bool = False

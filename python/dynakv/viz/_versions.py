@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, cast
+from typing import Any
 
 from dynakv._admin.tombstones import stored_name
 from dynakv._backup.requests import Requests
@@ -12,13 +12,11 @@ from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._common.reading import counted, readable
 from dynakv._common.tables import table
 from dynakv._data.connection import Connection
-from dynakv._data.requests import BucketBase
-from dynakv._values.codecs import bytes_codec
-from dynakv._values.differences import differing_paths, field_texts
+from dynakv._values.differences import differing_paths, excerpts, field_texts
 from dynakv._values.results import GetResult, PutResult
 from dynakv.viz._figure import Figure
 from dynakv.viz._recorder import Recorded
-from dynakv.viz._sources import ITS_BUCKET, Key, bucket_for, collection_of, connection_of
+from dynakv.viz._sources import ITS_BUCKET, Key, bucket_for, codec_of, collection_of, connection_of
 from dynakv.viz._style import label, page
 from dynakv.viz._version_drawing import draw
 from dynakv.viz._version_graph import (
@@ -47,7 +45,7 @@ def versions(
     An arrow leads from a write to a later one whose context covered it, and which therefore
     replaced it. The current siblings are those of the last read or, without a read, all writes that
     no recorded write has replaced. If siblings are JSON objects or instances of a class, the figure
-    shows the fields in which they differ.
+    shows the fields in which they differ. Long lists and texts are shown where they differ.
 
     Parameters
     ----------
@@ -94,6 +92,11 @@ def versions(
     forks = [[found[i] for i in row if found[i].is_sibling] for row in rows]
     siblings = next((fork for fork in reversed(forks) if len(fork) > 1), [])
     paths = [] if show else differing_paths([version.content for version in siblings])
+    for fork in forks if show is None else ():
+        contents = [version.content for version in fork]
+        if len(fork) > 1 and not differing_paths(contents):
+            for version, excerpt in zip(fork, excerpts(contents), strict=False):
+                version.excerpt = excerpt
     names = ", ".join(name_of(version) for version in present[:20]) or "none"
     description = f"Current: {names}. {counted(len(lanes), 'actor')}."
     if dropped:
@@ -104,13 +107,13 @@ def versions(
     lines = [
         [
             each["dot"],
-            each["value"][:_VALUE_MAX] + "…" * (len(each["value"]) > _VALUE_MAX),
+            version.excerpt or each["value"][:_VALUE_MAX] + "…" * (len(each["value"]) > _VALUE_MAX),
             each["writer"],
             each["node"],
             ", ".join(each["replaced"]),
             "current" if each["present"] else "superseded" if each["superseded"] else "",
         ]
-        for each in data["versions"]
+        for version, each in zip(found, data["versions"], strict=True)
     ]
     heading = ["dot", "value", "writer", "coordinator", "replaces", "state"]
     text = f"{title}\n{description}\n\n" + table(heading, lines, limit=120)
@@ -129,8 +132,7 @@ def _read(connection: Connection, source: object, bucket: str, key: bytes | None
         raise ConfigError("versions needs a key when it is given a cluster, client or bucket")
     keyspace, stored_key = stored_name(bucket, collection_of(source), key)
     (got,) = Requests(connection, _READ_TIMEOUT_S).read(keyspace, [stored_key]).wait()
-    is_own = isinstance(source, BucketBase) and source.name == bucket
-    return GetResult(key, got, cast("BucketBase[Any]", source).codec if is_own else bytes_codec)
+    return GetResult(key, got, codec_of(source, bucket))
 
 
 def _data(named: str, found: list[Version], lanes: dict[int, str], dropped: int) -> dict[str, Any]:

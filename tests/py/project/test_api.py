@@ -169,6 +169,22 @@ class Cart:
     items: list[str]
 
 
+@dataclasses.dataclass
+class Order:
+    total: int
+
+
+def changes(kv: dynakv.Client) -> None:
+    assert_type(kv.bucket("b", codec=Cart | Order), dynakv.Bucket[Any])
+    assert_type(dynakv.class_codec(Cart | Order), dynakv.Codec[Any])
+    assert_type(dynakv.class_codec(Cart), dynakv.Codec[Cart])
+    carts = kv.bucket("c", codec=Cart)
+    assert_type(carts.patch("k", {"items": []}).value, Cart)
+    assert_type(carts.update("k", lambda old: old or dynakv.DELETE), dynakv.GetResult[Cart])
+    assert_type(carts.touch("k", ttl=1), bool)
+    assert_type(carts.transact(lambda tx: tx.get_many(["k"])["k"].value), Cart)
+
+
 @dynakv.session_scope()
 def sync(kv: dynakv.Client) -> None:
     merge = dynakv.resolvers.by_field({"items": dynakv.resolvers.union})
@@ -198,6 +214,8 @@ def sync(kv: dynakv.Client) -> None:
 async def asynchronous(kv: dynakv.AsyncClient) -> None:
     assert_type(await kv.get("k"), dynakv.GetResult[bytes])
     assert_type(await kv.put("k", b"v"), dynakv.PutResult)
+    assert_type(await kv.update("k", lambda old: old or dynakv.DELETE), dynakv.GetResult[bytes])
+    assert_type(kv.bucket("b", codec=Cart | Order), dynakv.AsyncBucket[Any])
     texts = kv.bucket("texts", codec=dynakv.str_codec)
     assert_type(await texts.get_value("k", default="-"), str)
     assert_type(await dynakv.connect_async(), dynakv.AsyncClient)

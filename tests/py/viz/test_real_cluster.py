@@ -41,7 +41,8 @@ def test_a_handle_chooses_the_bucket_and_the_collection(five, name, collection, 
     (marked,) = viz.ring(handle, keys=["cart"]).data()["keys"]
     assert (marked["slot"], marked["owners"]) == (true.slot, owners)
     assert viz.preference(handle, "cart").data()["slot"] == true.slot
-    assert viz.balance(handle).data()["copies"] == len(owners) << 14
+    slots = 1 if handle.properties.single_partition else 1 << 14
+    assert viz.balance(handle).data()["copies"] == len(owners) * slots
     assert viz.moves(handle, handle).data()["copies"] == len(owners) << 14
     assert viz.balance(handle, bucket="default").data()["copies"] == 3 << 14
     assert [it["value"] for it in viz.versions(handle, "cart").data()["versions"]] == ["<b>tea"]

@@ -1,0 +1,1 @@
+"""Conversions between DataFrames and records, for `dynakv.frames`."""
