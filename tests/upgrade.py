@@ -4,11 +4,13 @@ Three processes of the earlier release take writes. They are stopped and started
 one after the other, and then with the earlier one again. Clients of both releases write all the
 time, and no acknowledged write may be missing.
 Collections, data types, Redis keys, strong buckets and locks are written at each step and read
-through every node, and counters are incremented all the time.
+through every node, and counters are incremented all the time. At the end, the cluster is upgraded
+again, and the earlier client reads records that have field stamps.
 """
 
 from __future__ import annotations
 
+import itertools
 import os
 import signal
 import socket
@@ -23,7 +25,7 @@ from pathlib import Path
 import dynakv
 
 from tests.batches import outcomes_of
-from tests.releases import features, strong
+from tests.releases import features, stamps, strong
 
 NAMES = ("n1", "n2", "n3")
 PATIENCE_S = 60.0
@@ -205,6 +207,24 @@ def free_addresses(count: int) -> list[str]:
         return [f"127.0.0.1:{each.getsockname()[1]}" for each in held]
 
 
+def upgrade_to_stamps(client: dynakv.Client, nodes: list[Process], earlier: str) -> int:
+    """Upgrade for good. Records get stamps only with the last node; return the failures."""
+    failures = 0
+    for node in nodes:
+        node.stop()
+        if node is nodes[-1]:
+            failures += stamps.write(client, "beside a stopped node")
+        node.start(sys.executable)
+        wait_for_all(client)
+    deadline = time.monotonic() + PATIENCE_S
+    keys = (f"k{number}" for number in itertools.count())
+    while not all(stamps.write(client, key) for key in itertools.islice(keys, 10)):
+        if time.monotonic() > deadline:
+            raise SystemExit("the upgraded cluster stores no stamps")
+    reader = [earlier, "-m", "tests.releases.stamps", *(it.address for it in client.admin.status())]
+    return failures + subprocess.run(reader, check=False).returncode
+
+
 def main() -> int:
     """Run it; the argument is the earlier release's interpreter."""
     earlier = os.path.abspath(sys.argv[1])
@@ -248,6 +268,7 @@ def main() -> int:
             print(f"{writer.failed} writes failed meanwhile")
             failures += sum(not each.finish() for each in incrementers)
             print(f"{len(check.tags)} sets of items, data types and Redis keys were compared")
+            failures += upgrade_to_stamps(client.with_options(timeout=PATIENCE_S), nodes, earlier)
             client.close()
         finally:
             for node in nodes:

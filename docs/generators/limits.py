@@ -38,6 +38,7 @@ _OPTIONS = "protocol/config/options.h"
 _NODE = "node/support/node_options.h"
 _BUCKET = "domain/bucket/bucket.h"
 _ITEM_KEY = "domain/object/item_key.h"
+_STAMPS = "domain/object/field_stamps.h"
 _TYPES = "domain/object/typed_operation.h"
 _TRANSACTION = "domain/strong/transaction.h"
 _BROKER = "node/resp/pubsub/broker.h"
@@ -64,7 +65,9 @@ LIMITS = {
         Limit("Counter subtotals in a context", count, "domain/object/observation.h",
               "kObservedSubtotalsMax",
               "A delete with that context raises `ConditionFailed` if a counter has changed."),
-        Limit("Content type", size, _OPTIONS, "kContentTypeBytesMax"),
+        Limit("Content type", size, _STAMPS, "kContentTypeBytesMax"),
+        Limit("Field stamps of a value", size, _STAMPS, "kStampBytesMax",
+              "`ValueTooLarge`. Removals are forgotten first."),
         Limit("Members of a set, fields of a map", count, _TYPES, "kTypedCountMax",
               "`ValueTooLarge`. Merging concurrent writes may exceed it."),
         Limit("Combined size of a set's members, or a map's fields and values", size, _TYPES,
@@ -145,7 +148,7 @@ LIMITS = {
         Limit("Keys that the sessions of a client remember", count, _OPTIONS,
               "ClientOptions::session_context_count_max",
               "Fewer if contexts are long. A put of a forgotten key adds a sibling."),
-        Limit("Reads that a process remembers to keep unknown fields", size,
+        Limit("Reads that a process remembers for unknown fields and stamps", size,
               "_values/read_memory.py", "BYTES_MAX", "A put whose read is forgotten reads again."),
         Limit("Keys in a page of a scan", count, "_data/requests.py", "PART"),
         Limit("Items in a page of a range", count, "_data/ranges.py", "PAGE_SIZE_MAX"),

@@ -14,7 +14,8 @@ verdicts: list[str]  # by the level of a finding
 has_lua: bool
 replicas_max: int
 
-SiblingFields = tuple[bytes, tuple[int, int], Context, int, bytes, int, int]
+SiblingFields = tuple[bytes, tuple[int, int], Context, int, bytes, int, int, bytes]
+STAMP_BYTES_MAX: int
 
 _Symptom = Literal["", "unresponsive", "slow", "slow disk", "hung disk", "isolated"]
 
@@ -140,6 +141,7 @@ class StoredCopies:
 _Record = tuple[bytes, bytes, bytes]  # bucket, key, encoded object
 
 def pack_records(bucket: bytes, keys: list[bytes], results: list[Got]) -> tuple[bytes, int]: ...
+def records_have_stamps(page: bytes) -> bool: ...
 def unpack_records(chunk: bytes, offset: int, count_max: int) -> tuple[list[_Record], int, int]: ...
 def transact(
     client: Client, requests: Sequence[tuple[tuple[bytes, bytes], object]], terms: tuple[float, int]
@@ -212,6 +214,7 @@ class Context:
     def __bytes__(self) -> bytes: ...
     @staticmethod
     def from_bytes(token: bytes) -> Context: ...
+    def _covers(self, dot: tuple[int, int]) -> bool: ...
     def descends(self, other: Context) -> bool: ...
     def dominates(self, other: Context) -> bool: ...
     def concurrent(self, other: Context) -> bool: ...
@@ -304,6 +307,9 @@ class Got:
     def typed(self) -> tuple[str | None, object, int] | None: ...
     def result(self) -> bytes | None: ...  # of the operation of a look_up, in place of the object
     def only_value(self) -> bytes | None: ...
+    def only_version(self) -> tuple[bytes, bytes, int, tuple[int, int]] | None: ...
+    @property
+    def seen_before(self) -> Context: ...  # of a peek: what its session had seen of the key
     @property
     def read_at_ms(self) -> int: ...
     @property
@@ -412,7 +418,7 @@ class Client:
     def put(
         self,
         bucket: bytes,
-        items: Sequence[tuple[bytes, bytes]],
+        items: Sequence[tuple[bytes, bytes] | tuple[bytes, bytes, bytes]],
         content_type: bytes,
         choices: _Choices,
         timeout: float,

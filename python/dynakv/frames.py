@@ -15,8 +15,9 @@ Examples
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterable, Awaitable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterable, Awaitable, Hashable, Iterable, Mapping
 from datetime import datetime
+from functools import partial
 from itertools import islice
 from typing import Any, Unpack, overload
 
@@ -27,8 +28,8 @@ except ModuleNotFoundError as _error:
     _error.add_note('dynakv.frames needs an extra: pip install "dynakv[pandas]"')
     raise
 
-from dynakv._common.arguments import Seconds
-from dynakv._common.exceptions import ArgumentTypeError, DynakvError
+from dynakv._common.arguments import Seconds, checked_value
+from dynakv._common.exceptions import ArgumentTypeError, DynakvError, ValueTooLarge
 from dynakv._common.expiry import expiry_of
 from dynakv._common.options import OptionArguments
 from dynakv._data import many
@@ -39,8 +40,9 @@ from dynakv._data.key_operations import KeyOperations
 from dynakv._data.requests import BucketBase, reworded
 from dynakv._data.strong_requests import Waits, waited
 from dynakv._frames.columns import Columns
-from dynakv._frames.rows import Row, Rows
-from dynakv._values.codecs import bytes_codec, json_codec, str_codec
+from dynakv._frames.rows import Rows
+from dynakv._values.classes import has_unknown_fields, is_class_codec
+from dynakv._values.codecs import Codec, bytes_codec, json_codec, str_codec
 from dynakv._values.results import GetResult
 
 __all__ = ["put_frame", "to_frame"]
@@ -114,29 +116,51 @@ def put_frame(
     condition = OVERWRITE if overwrite else PLAIN
     terms = many.PutTerms(condition, expiry_of(ttl, expires_at), bucket._merged(options))
     rows = Rows(frame, key)
-    if bucket.codec not in (bytes_codec, str_codec, json_codec):
-        for name, record in rows:
-            bucket.codec.load(json_codec.dump(record, name), name)
-    as_json = bucket.with_options()
-    as_json._become(bucket, json_codec)
-    if isinstance(as_json, KeyOperations):
-        return waited(_put_rows(as_json, rows, terms, no_tag, progress=progress))
-    wakeup, handle = as_json._wakeup, as_json._in_current_flow()
-    return wakeup.result_of(_put_rows(handle, rows, terms, wakeup.next_tag, progress=progress))
+    handle = bucket.with_options()
+    items: Iterable[tuple[bytes, Any]] = rows
+    if _check(rows, codec := bucket.codec):
+        items = ((name, codec.load(json_codec.dump(row, name), name)) for name, row in rows)
+    else:
+        handle._become(bucket, json_codec)
+    load = partial(_put_rows, items=items, count=len(rows), terms=terms, progress=progress)
+    if isinstance(handle, KeyOperations):
+        return waited(load(handle, no_tag))
+    wakeup = handle._wakeup
+    return wakeup.result_of(load(handle._in_current_flow(), wakeup.next_tag))
+
+
+def _check(rows: Rows, codec: Codec[Any]) -> bool:
+    """Check that each row can be stored and read. Return whether a class has all its columns."""
+    fits_class = is_class_codec(codec)
+    for name, record in rows:
+        try:
+            raw = checked_value(json_codec.dump(record, name))
+        except ValueTooLarge as error:
+            raise reworded(error, f"the row with key {name[:100]!r}: {error.message}") from None
+        if codec not in (bytes_codec, str_codec, json_codec):
+            codec.load(raw, name)
+        fits_class = fits_class and not has_unknown_fields(codec, raw)
+    return fits_class
 
 
 def _put_rows(
-    bucket: BucketBase[Any], rows: Rows, terms: many.PutTerms, next_tag: NextTag, *, progress: bool
+    bucket: BucketBase[Any],
+    next_tag: NextTag,
+    *,
+    items: Iterable[tuple[bytes, Any]],
+    count: int,
+    terms: many.PutTerms,
+    progress: bool,
 ) -> Waits[int]:
-    remaining: Iterator[Row] = iter(rows)
+    remaining = iter(items)
     done = 0
-    with tqdm(total=len(rows), unit=" rows", delay=_BAR_DELAY_S, disable=not progress) as bar:
+    with tqdm(total=count, unit=" rows", delay=_BAR_DELAY_S, disable=not progress) as bar:
         while batch := list(islice(remaining, _BATCH_ROWS)):
             try:
                 yield from many.put_many(bucket, batch, terms, next_tag)
             except DynakvError as error:
                 error.in_doubt = error.in_doubt or done > 0
-                stop = f"stopped at the batch that follows the first {done:,} of {len(rows):,} rows"
+                stop = f"stopped at the batch that follows the first {done:,} of {count:,} rows"
                 reworded(error, f"{stop}: {error.message}")
                 raise
             done += len(batch)

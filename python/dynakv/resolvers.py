@@ -9,15 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from dataclasses import fields, is_dataclass
-from typing import Any, NoReturn, TypeVar, cast
+from typing import Any, NoReturn, TypeVar
 
 from dynakv._common.exceptions import ArgumentTypeError, SiblingsError
-from dynakv._values.classes import stored_form
+from dynakv._values.by_field import ByField
 from dynakv._values.items import Items, items_codec, merge_items
-from dynakv._values.records import fields_of, is_unset, with_fields
+from dynakv._values.records import fields_of
 from dynakv._values.results import Resolver
 from dynakv._values.siblings import Sibling, write_order
-from dynakv._values.stored import Stored
 
 __all__ = [
     "Items",
@@ -122,8 +121,8 @@ def _distinct(items: Iterable[V]) -> list[V]:
 def union(siblings: Sequence[Sibling[V]]) -> V:
     """Return the union of sets, of lists (in order, without duplicates), or of dicts.
 
-    An item that one writer removed and another kept reappears. Use `Items` for a set that preserves
-    removals.
+    An item that one writer removed and another kept reappears. The sets of a ``crdt`` bucket
+    preserve removals.
 
     Lists are concatenated from the oldest write to the newest. If dicts have different values for a
     key, one is chosen by an arbitrary but deterministic order; use `by_field` to merge them
@@ -164,7 +163,8 @@ def merge_counters(siblings: Sequence[Sibling[Mapping[K, int]]]) -> dict[K, int]
 
     A counter is a dict with one count per writer, and its value is the sum of the counts. Each
     writer must have a unique name and increment only its own count. Concurrent increments under one
-    name, for example from two threads, are merged into a single increment.
+    name, for example from two threads, are merged into a single increment, and a decrement is lost.
+    The counters of a ``crdt`` bucket have neither limit.
 
     Examples
     --------
@@ -182,97 +182,41 @@ def merge_counters(siblings: Sequence[Sibling[Mapping[K, int]]]) -> dict[K, int]
 def by_field(
     resolvers: Mapping[str, Resolver[Any]], *, others: Resolver[Any] = lww
 ) -> Resolver[Any]:
-    """Return a resolver that merges records field by field, with a resolver for each field.
+    """Return a resolver that merges records field by field.
 
-    A record is a dict, a dataclass, a pydantic model or a msgspec struct. In a class, a field that
-    was not stored counts as absent, although it has a default. So does a field that is None, except
-    for `lww`. Of siblings with different classes, only those of the latest write's class count.
+    A record is a dict, a dataclass, a pydantic model or a msgspec struct. In a bucket with
+    siblings, a handle with this resolver stamps the fields that each write changes or removes. The
+    merge takes each field from its latest change, so concurrent changes to different fields are all
+    kept. A write without stamps, such as one through HTTP, has changed every field that it has.
 
-    Fields that are not in `resolvers` use `others`. A resolver sees only the values, not which
-    fields each writer changed. With the default `lww`, the later write therefore wins in every
-    field that it contains, and a concurrent change to another existing field is lost. A field that
-    one writer deleted and another kept reappears.
+    Parameters
+    ----------
+    resolvers : mapping
+        The resolvers of single fields. Another `by_field` merges a nested record by its own fields.
+        Any other resolver but `lww` receives the values of the siblings that have the field, so a
+        field that one writer removed and another kept reappears. In a class, such a resolver does
+        not receive None, or the default of a field that was not stored.
+    others : callable
+        The resolver of the remaining fields. With `lww`, a field's latest change wins.
 
     Raises
     ------
     ArgumentTypeError
         Raised by the returned resolver if a value is not a record, or its class lacks a field
-        of `resolvers`.
+        of `resolvers`. Of siblings with different classes, only those of the latest write's class
+        count.
 
     Examples
     --------
-    >>> from dynakv import Sibling
-    >>> merge = by_field({"tags": union, "seen": merge_counters})
-    >>> merge([Sibling({"tags": ["a"], "seen": {"x": 2}}), Sibling({"tags": ["b"]})])
-    {'seen': {'x': 2}, 'tags': ['a', 'b']}
+    >>> people = kv.bucket("people", codec=dynakv.json_codec, resolver=by_field({"tags": union}))
+    >>> _ = people.put("eve", {"city": "Oslo", "phone": "1"})
+    >>> read = people.get("eve")
+    >>> _ = people.put("eve", {"city": "Rome", "phone": "1"}, context=read.context)
+    >>> _ = people.put("eve", {"city": "Oslo", "phone": "2"}, context=read.context)
+    >>> people["eve"]
+    {'city': 'Rome', 'phone': '2'}
     """
-
-    def resolver(siblings: Sequence[Sibling[V]]) -> V:
-        records = [_Record(each) for each in sorted(siblings, key=write_order)]
-        last: Any = records[-1].sibling.value if records else {}
-        is_class = not isinstance(last, Mapping)
-        if is_class:
-            records = [each for each in records if type(each.sibling.value) is type(last)]
-        names = list(dict.fromkeys(name for each in records for name in each.fields))
-        merged = {}
-        # Only a class's codec stores the order of a dict.
-        for name in names if is_class or any(each.form for each in records) else sorted(names):
-            holders = [each for each in records if name in each.fields]
-            holders = [each for each in holders if each.has_stored(name)] or holders[-1:]
-            values = [each.part(name) for each in holders]
-            merge = resolvers.get(name, others)
-            if merge is not lww and is_class:
-                values = [each for each in values if not is_unset(each.value)] or values[:1]
-            merged[name] = values[0].value if len(values) == 1 else merge(values)
-        if not is_class:
-            return cast(V, merged)
-        known = {name for each in siblings for name in _fields(each.value)}
-        unknown = resolvers.keys() - known
-        if unknown and getattr(last, "model_extra", None) is None:
-            raise ArgumentTypeError(
-                f"by_field() has a resolver for {min(unknown)!r}, which is not a field of "
-                f"{type(last).__name__}"
-            )
-        return cast(V, with_fields(last, merged))
-
-    return resolver
-
-
-class _Part(Sibling[Any]):
-    """One field of a sibling. It tells a nested `by_field` what was stored."""
-
-    __slots__ = ("form",)
-    form: Stored | None
-
-
-class _Record:
-    """A sibling whose value has fields."""
-
-    def __init__(self, sibling: Sibling[Any]) -> None:
-        self.sibling = sibling
-        self.fields = _fields(sibling.value)
-        self.form = sibling.form if isinstance(sibling, _Part) else stored_form(sibling)
-        parts = (self.form and self.form.parts) or {}
-        self._forms = {id(part.value): part for part in parts.values()}
-
-    def has_stored(self, name: str) -> bool:
-        return self.form is None or name not in self.form.defaulted
-
-    def part(self, name: str) -> Sibling[Any]:
-        whole, value = self.sibling, self.fields[name]
-        part = _Part(value, dot=whole.dot, written_at_packed=whole.written_at_packed)
-        part.form = self._forms.get(id(value))
-        return part
-
-
-def _fields(value: object) -> Mapping[str, Any]:
-    record = value if isinstance(value, Mapping) else fields_of(value)
-    if record is None:
-        raise ArgumentTypeError(
-            f"by_field() merges dicts, not {type(value).__name__}; choose a codec that decodes to "
-            "them, such as json_codec, or a class as the codec"
-        )
-    return record
+    return ByField(resolvers, others, lww)
 
 
 def fail(siblings: Sequence[Sibling[Any]]) -> NoReturn:

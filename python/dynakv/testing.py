@@ -11,10 +11,12 @@ from itertools import combinations, permutations, product
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from dynakv._common.exceptions import ConfigError
+from dynakv._values.by_field import ByField
 from dynakv._values.codecs import Codec
 from dynakv._values.read_back import first_difference
 from dynakv._values.results import Resolver
 from dynakv._values.siblings import Sibling
+from dynakv._values.stamping import Base, Stamper
 
 if TYPE_CHECKING:
     from dynakv._sim.store_machine import StoreMachine
@@ -74,8 +76,11 @@ def check_resolver(
     if len(given) < 2:
         raise ConfigError("check_resolver requires at least two examples")
 
+    stamped = _StampedMerges(resolver) if isinstance(resolver, ByField) else None
+
     def merge(*values: V) -> V:
-        return resolver([_sibling(value, known, codec) for value in values])
+        siblings = [_sibling(value, known, codec) for value in values]
+        return stamped.merge(siblings) if stamped else resolver(siblings)
 
     known: list[V] = given[:EXAMPLES_MAX]
     known += [merge(*pair) for pair in combinations(known, 2)][:EXAMPLES_MAX]
@@ -103,6 +108,31 @@ def check_resolver(
         when = "the first two are merged first"
         compare((one, two, three), all_at_once, merge(first, three), when)
         known.pop()
+
+
+class _StampedMerges:
+    """Gives each result of `by_field` the stamps with which a handle would write it back."""
+
+    def __init__(self, resolver: ByField) -> None:
+        self._resolver = resolver
+        self._values: dict[bytes, Any] = {}  # by their identity, which stands for their bytes
+        self._stamps: dict[bytes, bytes] = {}
+        self._codec = Codec("example", "", self._name, self._values.__getitem__)
+
+    def merge(self, siblings: list[Sibling[V]]) -> V:
+        versions = []
+        for each in siblings:
+            name = self._name(each.value)
+            each._stamps = self._stamps.get(name, b"")
+            versions.append((name, each._stamps, each.written_at_packed, None, None))
+        merged: V = self._resolver(siblings)
+        name, stamper = self._name(merged), Stamper(self._codec, self._resolver, 0)
+        self._stamps[name] = stamper.stamped(b"", name, Base(versions))[1]
+        return merged
+
+    def _name(self, value: object) -> bytes:
+        self._values[name := b"%d" % id(value)] = value
+        return name
 
 
 def _are_equal(one: Any, other: Any) -> bool:

@@ -8,7 +8,7 @@ import re
 import zlib
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, NamedTuple
 
@@ -17,7 +17,8 @@ from dynakv._common.exceptions import CorruptionError, VersionMismatch
 from dynakv._common.item_keys import bucket_of, is_item_keyspace
 
 FORMAT = "dynakv-backup"
-VERSION = 3  # a backup without strong buckets has 2, or 1 if it has no items of collections either
+# A backup has the lowest that holds its content: 2 added collections, 3 strong buckets, 4 stamps.
+VERSION = 4
 STARTED_FILE = "started.json"
 MANIFEST_FILE = "manifest.json"
 CHUNK_FOLDER = "chunks"
@@ -101,6 +102,7 @@ class Manifest:
     warnings: Sequence[str] = ()
     finished_at: datetime | None = None
     chunks: Sequence[Chunk] = ()
+    has_stamps: bool = False
 
 
 def _checksum(body: object) -> str:
@@ -138,7 +140,9 @@ def encode_manifest(manifest: Manifest) -> bytes:
     version = 2 if any(map(is_item_keyspace, manifest.bucket_names)) else 1
     properties = manifest.settings.defaults, *manifest.settings.buckets.values()
     if any(each["conflict"] == "strong" for each in properties):
-        version = VERSION
+        version = 3
+    if manifest.has_stamps:
+        version = 4
     document = {"format": FORMAT, "version": version, "sha256": _checksum(body), "backup": body}
     return json.dumps(document).encode() + b"\n"
 
@@ -169,7 +173,7 @@ def decode_manifest(file: str, content: bytes) -> Manifest:
             )
         if document["version"] < 1 or document["sha256"] != _checksum(document["backup"]):
             raise CorruptionError(f"{file} does not match its checksum")
-        return _manifest_of(document["backup"])
+        return replace(_manifest_of(document["backup"]), has_stamps=document["version"] >= 4)
 
 
 def _manifest_of(body: dict[str, Any]) -> Manifest:

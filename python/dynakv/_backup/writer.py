@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
 
+from dynakv import _core
 from dynakv._backup.format import (
     MANIFEST_FILE,
     STARTED_FILE,
@@ -68,8 +69,8 @@ def _check_writable(backup: StoredBackup, cluster: str, *, resume: bool) -> None
 class _ChunkWriter:
     """Collects records. A second thread compresses and stores one chunk while the next fills."""
 
-    def __init__(self, backup: StoredBackup, backup_id: str, chunks: list[Chunk]) -> None:
-        self._folder, self._id, self.chunks = backup.chunk_folder, backup_id, chunks
+    def __init__(self, backup: StoredBackup, started: Manifest, chunks: list[Chunk]) -> None:
+        self._backup, self.started, self.chunks = backup, started, chunks
         self._thread = ThreadPoolExecutor(1, "dynakv backup")
         self._storing: Future[None] | None = None
         self._pages: list[bytes] = []
@@ -99,14 +100,18 @@ class _ChunkWriter:
             return
         self._wait()
         previous = self.chunks[-1].file if self.chunks else ""
-        header = ChunkHeader(self._id, previous, self._bucket, self._keys, self._last_key)
+        header = ChunkHeader(self.started.id, previous, self._bucket, self._keys, self._last_key)
         pages, self._pages, self._bytes, self._keys = self._pages, [], 0, 0
         self._storing = self._thread.submit(self._store, header, pages)
 
     def _store(self, header: ChunkHeader, pages: list[bytes]) -> None:
+        if not self.started.has_stamps and any(map(_core.records_have_stamps, pages)):
+            # An earlier release must refuse an interrupted backup too.
+            self.started = replace(self.started, has_stamps=True)
+            self._backup.folder.write(STARTED_FILE, encode_manifest(self.started))
         chunk, content = encode_chunk(len(self.chunks), header, pages)
         pages.clear()
-        self._folder.write(chunk.file, content)
+        self._backup.chunk_folder.write(chunk.file, content)
         self.chunks.append(chunk)
 
 
@@ -125,7 +130,7 @@ def write_backup(
     if backup.manifest is None:
         backup.folder.write(STARTED_FILE, encode_manifest(started))
     try:
-        chunks = _save_keys(requests, backup, started, on_progress)
+        started, chunks = _save_keys(requests, backup, started, on_progress)
         sizes = backup.chunk_folder.files()
         if lost := [chunk.file for chunk in chunks if sizes.get(chunk.file) != chunk.size]:
             raise CorruptionError(f"chunks were deleted or changed meanwhile: {some_of(lost)}")
@@ -148,7 +153,7 @@ def write_backup(
 
 def _save_keys(
     requests: Requests, backup: StoredBackup, started: Manifest, on_progress: OnProgress
-) -> list[Chunk]:
+) -> tuple[Manifest, list[Chunk]]:
     chunks, last_key = backup.unbroken_chain(on_progress)
     while chunks and last_key == WITHIN_PARTITION:
         backup.chunk_folder.delete(chunks.pop().file)
@@ -156,7 +161,7 @@ def _save_keys(
     names = list(started.bucket_names)
     last_bucket = chunks[-1].bucket if chunks else None
     done = sum(chunk.keys for chunk in chunks)
-    writer, strong = _ChunkWriter(backup, started.id, chunks), StrongReader(requests)
+    writer, strong = _ChunkWriter(backup, started, chunks), StrongReader(requests)
     try:
         for bucket in names[0 if last_bucket is None else names.index(last_bucket) :]:
             on_progress("backing up", done, None)
@@ -170,4 +175,4 @@ def _save_keys(
                 on_progress("backing up", done, None)
     finally:
         writer.close()
-    return writer.chunks
+    return writer.started, writer.chunks

@@ -49,9 +49,12 @@ def set_up_bucket(
     """Make a copy of a client the handle on a bucket; see `Client.bucket`."""
     connection = bucket._connection
     bucket._name = bucket_name(name)
-    bucket._resolver = resolver or bucket._resolver
-    if bucket._keeps_fields:
-        connection.record_keyspaces.update((bucket._name, item_keyspace(bucket._name)))
+    bucket._use_resolver(resolver or bucket._resolver)
+    keyspaces = bucket._name, item_keyspace(bucket._name)
+    if bucket._continues:
+        connection.record_keyspaces.update(keyspaces)
+    if bucket._would_stamp(bucket._resolver):
+        connection.stamped_keyspaces.update(keyspaces)
     if conflict is None:
         return
     check_conflict_name(conflict)

@@ -25,9 +25,9 @@ from dynakv._data.async_results import AsyncResults
 from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.changes import AsyncChange, UpdateTtl
 from dynakv._data.conditions import context_and_condition, precondition
+from dynakv._data.continuing import completed_item
 from dynakv._data.flows import of_caller
 from dynakv._data.guesses import refuse_default, refuse_value
-from dynakv._data.kept_fields import kept_value
 from dynakv._data.locks import AsyncLock
 from dynakv._data.loop import Wakeup
 from dynakv._data.patch import Patch
@@ -138,15 +138,15 @@ class AsyncKeyOperations(BucketBase[V]):
             context, if_context, overwrite=overwrite, if_absent=if_absent
         )
         encoded = encode_key(key)
-        items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
-        wakeup, merged, kept = self._wakeup, self._merged(options), None
-        if self._keeps_fields:
-            keeping = kept_value(self, items[0], (context, condition), merged, wakeup.next_tag)
-            kept = await wakeup.result_of(keeping)
-            items = items if kept is None else ((encoded, kept),)
+        item, expiry = self._item(encoded, value), expiry_of(ttl, expires_at)
+        wakeup, merged, completed = self._wakeup, self._merged(options), None
+        if self._continues:
+            completing = completed_item(self, item, (context, condition), merged, wakeup.next_tag)
+            completed = await wakeup.result_of(completing)
+        items = (completed or item,)
         batch = self._start_put(items, merged, wakeup.next_tag(), context, condition, expiry)
         await wakeup.finished(batch)
-        return self._wrote(items[0], batch, has_kept=kept is not None)
+        return self._wrote(items[0], batch, is_completed=completed is not None)
 
     @of_caller
     async def delete(
@@ -200,10 +200,20 @@ class AsyncKeyOperations(BucketBase[V]):
         resolver: Resolver[V] | None = None,
         attempts: int = ATTEMPTS,
         ttl: UpdateTtl = "keep",
+        allow_stale: bool = False,
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
         """Set some fields of a record; see `Bucket.patch`."""
-        patch = Patch(self, key, fields, options, resolver=resolver, attempts=attempts, ttl=ttl)
+        patch = Patch(
+            self,
+            key,
+            fields,
+            options,
+            resolver=resolver,
+            attempts=attempts,
+            ttl=ttl,
+            allow_stale=allow_stale,
+        )
         return await self._run(patch, patch.change)
 
     async def touch(

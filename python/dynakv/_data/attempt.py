@@ -49,7 +49,6 @@ from dynakv._data.strong_requests import ITEMS_MAX, Page, Request, Waits, Write
 from dynakv._values.batches import ResultDict
 from dynakv._values.classes import for_update, with_unknown_fields
 from dynakv._values.key_dict import KeyDict
-from dynakv._values.read_memory import Raws
 from dynakv._values.results import GetResult
 
 V = TypeVar("V")
@@ -177,12 +176,12 @@ class Attempt(Generic[V]):
         write = self._writes.get(key)
         return self._keys._got(key, self._found[key]) if write is None else self._own(write)
 
-    def _old_values(self, key: bytes) -> Raws:
+    def _old_values(self, key: bytes) -> list[bytes]:
         """Return what the transaction has read or written of a key."""
         if (write := self._writes.get(key)) is not None:
-            return () if write.is_delete else (write.value,)
+            return [] if write.is_delete else [write.value]
         got = self._found.get(key) or self._listed.get(key)
-        return () if got is None else self._keys._got(key, got)._raws
+        return [] if got is None else [each[0] for each in self._keys._got(key, got)._versions]
 
     def encoded(self, key: Key) -> bytes:
         self._check_open()

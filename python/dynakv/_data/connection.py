@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import NoReturn
@@ -20,6 +21,8 @@ NextTag = Callable[[], int]
 
 # In place of a node's ID: any node that the client can reach.
 ANY_NODE = "0" * 32
+# The cluster's time, as a client knows it, is behind by the delay of a reply.
+_CLOCKS_AGREE_S = 1.0
 BACKOFF_MAX = 0.2
 
 
@@ -43,7 +46,9 @@ class Connection:
     loses_notices: bool = False
     """The network loses single messages, so watchers must also poll."""
     record_keyspaces: set[bytes] = field(default_factory=set)
-    """The keyspaces that have had a handle whose codec keeps unknown fields."""
+    """The keyspaces that have had a handle whose puts continue what was read."""
+    stamped_keyspaces: set[bytes] = field(default_factory=set)
+    """Those of them that have had a handle that writes stamps."""
 
     def new_flow(self) -> Flow:
         """Return a flow that has seen nothing."""
@@ -56,6 +61,12 @@ class Connection:
     def wall_clock(self) -> float:
         """Return the cluster's time as Unix seconds."""
         return self.native.cluster_time_ms() / 1000
+
+    def fine_clock(self) -> float:
+        """The same to the microsecond, if this machine's clock agrees with the cluster's."""
+        cluster = self.wall_clock()
+        own = time.time() if self.sources is REAL else cluster
+        return own if abs(own - cluster) < _CLOCKS_AGREE_S else cluster
 
     def first_contact(self, timeout: float, next_tag: NextTag) -> Waits[None]:
         """Wait for the layout, which a client lacks until it has reached a node."""

@@ -36,7 +36,7 @@ class Flow:
         self.is_implicit = is_implicit
         self.number = number  # 0 means: no flow
         self._forget = forget
-        # The keyspaces that it has read before they had a handle that keeps unknown fields.
+        # The keyspaces that it has read before they were among the `record_keyspaces`.
         self.unnoted: set[bytes] = set()
 
     def __call__(self) -> Flow:

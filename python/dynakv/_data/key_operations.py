@@ -15,8 +15,8 @@ from dynakv._data.bucket_many import BucketMany
 from dynakv._data.changes import DELETE, Change, Deletion, UpdateTtl
 from dynakv._data.conditions import context_and_condition
 from dynakv._data.connection import no_tag
+from dynakv._data.continuing import completed_item
 from dynakv._data.guesses import refuse_default, refuse_value
-from dynakv._data.kept_fields import kept_value
 from dynakv._data.patch import Patch
 from dynakv._data.requests import ATTEMPTS
 from dynakv._data.strong_requests import waited
@@ -193,14 +193,13 @@ class KeyOperations(BucketMany[V]):
             context, if_context, overwrite=overwrite, if_absent=if_absent
         )
         encoded = encode_key(key)
-        items, expiry = (self._item(encoded, value),), expiry_of(ttl, expires_at)
-        merged, kept = self._merged(options), None
-        if self._keeps_fields:
-            kept = waited(kept_value(self, items[0], (context, condition), merged, no_tag))
-            items = items if kept is None else ((encoded, kept),)
-        batch = self._start_put(items, merged, 0, context, condition, expiry)
+        item, expiry = self._item(encoded, value), expiry_of(ttl, expires_at)
+        merged, completed = self._merged(options), None
+        if self._continues:
+            completed = waited(completed_item(self, item, (context, condition), merged, no_tag))
+        batch = self._start_put((completed or item,), merged, 0, context, condition, expiry)
         batch.wait()
-        return self._wrote(items[0], batch, has_kept=kept is not None)
+        return self._wrote(completed or item, batch, is_completed=completed is not None)
 
     def delete(
         self,
@@ -260,7 +259,7 @@ class KeyOperations(BucketMany[V]):
 
         In a bucket that keeps siblings, the last attempt stores its value beside a concurrent write
         if there is a resolver. Unless `attempts` is given, it does not with a built-in resolver
-        that could then drop the edit, such as `lww` or `by_field`.
+        that could then drop the edit, such as `lww`, or `by_field` if both changed one field.
 
         If fewer than R owners answer, the value may be stale. The update then continues
         only if the resolver loses nothing: `union` of lists or sets, or `merge_items`. A write
@@ -324,17 +323,22 @@ class KeyOperations(BucketMany[V]):
         resolver: Resolver[V] | None = None,
         attempts: int = ATTEMPTS,
         ttl: UpdateTtl = "keep",
+        allow_stale: bool = False,
         **options: Unpack[OptionArguments],
     ) -> GetResult[V]:
         """Set some fields of a record, and keep its other fields and its expiry.
 
-        It is an `update`, and has that method's parameters, result and errors.
+        It is an `update`, and has that method's parameters, result and errors. On any handle, it
+        stamps the fields that it changes, so that `by_field` keeps them beside a concurrent write.
 
         Parameters
         ----------
         fields : mapping
             The new value of each field, by its key in a dict or its attribute in a class. A nested
             record is replaced as a whole, and None is stored like any other value.
+        allow_stale : bool
+            Continue if fewer than R owners answer, provided that one of them has the record. A
+            newer value then stays as a sibling, and a delete that they have missed is undone.
 
         Raises
         ------
@@ -352,7 +356,16 @@ class KeyOperations(BucketMany[V]):
         >>> users.patch("eve", {"city": "Rome"}).value
         {'city': 'Rome', 'phone': '1'}
         """
-        patch = Patch(self, key, fields, options, resolver=resolver, attempts=attempts, ttl=ttl)
+        patch = Patch(
+            self,
+            key,
+            fields,
+            options,
+            resolver=resolver,
+            attempts=attempts,
+            ttl=ttl,
+            allow_stale=allow_stale,
+        )
         return self._run(key, patch, patch.change)
 
     def touch(

@@ -24,8 +24,8 @@ from dynakv._common.options import RequestOptions
 from dynakv._common.reading import counted
 from dynakv._data.conditions import IF_ABSENT, OVERWRITE, PLAIN
 from dynakv._data.connection import NextTag
-from dynakv._data.kept_fields import Kept, kept_fields
-from dynakv._data.requests import BucketBase
+from dynakv._data.continuing import Completed, completed_items
+from dynakv._data.requests import BucketBase, PutItem
 from dynakv._data.strong_requests import Waits
 from dynakv._values.batches import ResultDict, ResultList
 from dynakv._values.codecs import Codec, advice_for
@@ -67,10 +67,11 @@ def put_many(
     """See `Bucket.put_many`."""
     condition, expiry, options = terms
     given = _Items(items, bucket._codec, if_absent=condition == IF_ABSENT)
-    kept: Kept = {}
-    if bucket._keeps_fields:
-        kept = yield from kept_fields(bucket, given.good, (None, condition), options, next_tag)
-        given.replace(kept)
+    completed: Completed = {}
+    if bucket._continues:
+        based_on = None, condition
+        completed = yield from completed_items(bucket, given.good, based_on, options, next_tag)
+        given.replace(completed)
     timeout = bucket._time(options)
     results = yield from bucket._in_parts(
         given.good,
@@ -78,9 +79,9 @@ def put_many(
         bucket._wrote_many,
     )
     if bucket._has_records:
-        for (key, raw), result in zip(given.good, results, strict=True):
+        for item, result in zip(given.good, results, strict=True):
             if isinstance(result, PutResult):
-                bucket._note_seen(key, (raw,) if key in kept else ())
+                bucket._note_written(item, result, is_completed=item[0] in completed)
     outcomes = given.outcomes(results)
     if error := _batch_error("put", outcomes):
         raise error
@@ -199,22 +200,22 @@ class _Items(Generic[V]):
                 continue
             values[encoded] = raw
             self._places.append(encoded)
-        self.good = list(values.items())
+        self.good: list[PutItem] = list(values.items())
 
-    def replace(self, kept: Kept) -> None:
-        """Give keys other values, or errors."""
-        if not kept:
+    def replace(self, completed: Completed) -> None:
+        """Give keys other items, or errors."""
+        if not completed:
             return
-        errors = {key: each for key, each in kept.items() if isinstance(each, DynakvError)}
+        errors = {key: each for key, each in completed.items() if isinstance(each, DynakvError)}
         self._places = [errors.get(at, at) if isinstance(at, bytes) else at for at in self._places]
-        values = ((key, kept.get(key, raw)) for key, raw in self.good)
-        self.good = [(key, raw) for key, raw in values if isinstance(raw, bytes)]
+        items = (completed.get(item[0], item) for item in self.good)
+        self.good = [item for item in items if isinstance(item, tuple)]
 
     def outcomes(self, results: list[R | DynakvError]) -> list[R | DynakvError]:
         """Return the outcome of each item, in their order."""
         if len(results) == len(self._places):
             return ResultList(results)
-        by_key = {key: result for (key, _), result in zip(self.good, results, strict=True)}
+        by_key = {item[0]: result for item, result in zip(self.good, results, strict=True)}
         return ResultList(by_key[at] if isinstance(at, bytes) else at for at in self._places)
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Self, TypeVar
+from typing import Any, Self, TypeVar, cast
 
 from dynakv import _core
 from dynakv._common.arguments import Key, check_number, key_bytes
@@ -33,7 +33,7 @@ from dynakv._common.reading import counted
 from dynakv._core import Context
 from dynakv._data.conditions import PLAIN
 from dynakv._data.connection import Connection, NextTag
-from dynakv._data.requests import PART, BucketBase, reworded
+from dynakv._data.requests import PART, BucketBase, PutItem, reworded
 from dynakv._values.results import GetResult
 
 V = TypeVar("V")
@@ -142,7 +142,7 @@ class CollectionBase(BucketBase[V]):
 
     def _start_put(
         self,
-        items: Sequence[tuple[bytes, bytes]],
+        items: Sequence[PutItem],
         options: RequestOptions,
         tag: int,
         context: Context | None = None,
@@ -150,7 +150,7 @@ class CollectionBase(BucketBase[V]):
         expiry: Expiry = PERMANENT,
         timeout: float | None = None,
     ) -> _core.Batch:
-        stored = [(self._prefix + key, value) for key, value in items]
+        stored = [cast(PutItem, (self._prefix + item[0], *item[1:])) for item in items]
         return super()._start_put(stored, options, tag, context, condition, expiry, timeout)
 
     def _start_delete(

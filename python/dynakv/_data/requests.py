@@ -33,15 +33,20 @@ from dynakv._data.flows import Flow
 from dynakv._data.guesses import MissingMethod
 from dynakv._data.steps import ALWAYS, Step
 from dynakv._data.strong_requests import Waits
+from dynakv._values.by_field import ByField
 from dynakv._values.classes import keeps_unknown_fields
-from dynakv._values.codecs import Codec
-from dynakv._values.read_memory import Raws, SessionKey, read_memory
+from dynakv._values.codecs import Codec, bytes_codec, str_codec
+from dynakv._values.read_memory import SessionKey, Versions, read_memory
 from dynakv._values.results import GetResult, PutResult, Resolver
+from dynakv._values.stamping import NOTHING_FOUND, Stamper
 
 V = TypeVar("V")
 Item = TypeVar("Item")
 R = TypeVar("R")
 E = TypeVar("E", bound=DynakvError)
+
+# A key, an encoded value and, if it has any, its stamps.
+PutItem = tuple[bytes, bytes] | tuple[bytes, bytes, bytes]
 
 # Many keys go out in parts: results of the first are made while the others are on their way.
 PART = 256
@@ -53,7 +58,7 @@ ATTEMPTS, STRONG_ATTEMPTS = DefaultCount(5), 100
 _SIBLING_REMEDIES = (
     "a put replaces only what its thread, task or session has read, so use update(), put with the "
     "context of a get, put(..., overwrite=True), one client.session() for all writers, or a bucket "
-    'without siblings: conflict="crdt" suits a cache, and so does "lww" if its keys are fixed'
+    'without siblings: conflict="crdt" suits a cache'
 )
 
 
@@ -111,6 +116,8 @@ class BucketBase(Generic[V]):
     _options: RequestOptions
     _flow: Callable[[], Flow]
     _keeps_fields = False
+    # Whether its puts depend on the values that they replace; see continuing.py.
+    _continues = False
     # The checks of its arguments that wait for the client's first layout.
     _unchecked: list[Callable[[], None]] | None = None
 
@@ -123,11 +130,26 @@ class BucketBase(Generic[V]):
         self._connection = other._connection
         self._name = other._name
         self._codec = codec
-        self._resolver = other._resolver
         self._options = other._options
         self._flow = other._flow
         self._keeps_fields = keeps_unknown_fields(codec)
         self._unchecked = other._unchecked
+        self._use_resolver(other._resolver)
+
+    def _use_resolver(self, resolver: Resolver[V] | None) -> None:
+        self._resolver = resolver
+        self._continues = self._keeps_fields or self._would_stamp(resolver)
+
+    def _would_stamp(self, resolver: Resolver[V] | None) -> bool:
+        return isinstance(resolver, ByField) and self._codec not in (bytes_codec, str_codec)
+
+    def _stamper(self, resolver: Resolver[V] | None) -> Stamper | None:
+        """Return what stamps a write with this resolver; None if it gets no stamps."""
+        if not self._would_stamp(resolver) or (
+            self._connection.native.has_layout and not self._keeps_siblings
+        ):
+            return None
+        return Stamper(self._codec, cast(ByField, resolver), self._connection.fine_clock())
 
     def _check_with_layout(self, check: Callable[[], None]) -> None:
         """Run a check now or, without a layout, before the first request that has one."""
@@ -150,6 +172,12 @@ class BucketBase(Generic[V]):
     def properties(self) -> BucketProperties:
         """The bucket's properties, according to the client's cached layout."""
         return BucketProperties(**self._connection.native.layout().properties(self._name))
+
+    @property
+    def _keeps_siblings(self) -> bool:
+        return bool(
+            self._connection.native.layout().properties(self._name)["conflict"] == "siblings"
+        )
 
     def _merged(self, options: OptionArguments) -> RequestOptions:
         return self._options.merged(options) if options else self._options
@@ -222,21 +250,29 @@ class BucketBase(Generic[V]):
     def _session_key(self, flow: Flow, key: bytes) -> SessionKey:
         return SessionKey(weakref.ref(flow), flow.number, self._name, self._stored_key(key))
 
-    def _note_seen(self, key: bytes, raws: Raws | None, flow: Flow | None = None) -> None:
-        """Record the values whose unknown fields the session's next put keeps; see kept_fields."""
+    def _note_seen(self, key: bytes, versions: Versions | None, flow: Flow | None = None) -> None:
+        """Record the values that the session's next put continues; see continuing.py."""
         if self._has_records and (flow := flow or self._flow()).number:
-            read_memory().note(self._session_key(flow, key), raws)
+            read_memory().note(self._session_key(flow, key), versions)
 
     def _note_read(self, found: GetResult[V], flow: Flow | None = None) -> None:
         if found._has_sessions:
-            self._note_seen(found.key, found._raws, flow)
+            nothing = NOTHING_FOUND if self._name in self._connection.stamped_keyspaces else ()
+            self._note_seen(found.key, found._versions or nothing, flow)
+
+    def _note_written(self, item: PutItem, wrote: PutResult, *, is_completed: bool) -> Versions:
+        """Return a put's value. With `is_completed`, it may have unknown fields or stamps."""
+        versions = ((item[1], item[2] if len(item) == 3 else b"", 0, wrote.dot, None),)
+        is_needed = self._name in self._connection.stamped_keyspaces or is_completed
+        self._note_seen(item[0], versions if is_needed and self._keeps_siblings else ())
+        return versions
 
     def _item(self, key: bytes, value: V) -> tuple[bytes, bytes]:
         return key, checked_value(self._codec.dump(value, key))
 
     def _start_put(
         self,
-        items: Sequence[tuple[bytes, bytes]],
+        items: Sequence[PutItem],
         options: RequestOptions,
         tag: int,
         context: Context | None = None,
@@ -339,23 +375,21 @@ class BucketBase(Generic[V]):
         for key, got in zip(keys, batch.take_gets(), strict=True):
             yield got if isinstance(got, DynakvError) else GetResult(key, got, codec, resolver)
 
-    def _wrote(
-        self, item: tuple[bytes, bytes], batch: _core.Batch, *, has_kept: bool = False
-    ) -> PutResult:
-        """Return the result of a put. With `has_kept`, its value may have unknown fields."""
-        key, raw = item
+    def _wrote(self, item: PutItem, batch: _core.Batch, *, is_completed: bool = False) -> PutResult:
+        """Return the result of a put; see `_note_written`."""
+        key = item[0]
         try:
             wrote = batch.take_write()
         except DynakvError as error:
             self._explain(key, error)
             raise
+        result = PutResult(key, wrote)
         if self._name in self._connection.record_keyspaces:
-            read_memory().note(bytes(wrote.context), (raw,))
-            has_kept = has_kept and self.properties.conflict == "siblings"
-            self._note_seen(key, (raw,) if has_kept else ())
+            versions = self._note_written(item, result, is_completed=is_completed)
+            read_memory().note(bytes(wrote.context), versions)
         if wrote.has_siblings:
             self._warn_near_limit(key, wrote)
-        return PutResult(key, wrote)
+        return result
 
     def _delete_condition(self, context: Context | None, condition: int) -> int:
         """Only a context or an explicit session states which values the caller means."""
@@ -394,9 +428,10 @@ class BucketBase(Generic[V]):
         return deleted, max(errors, key=lambda error: error.in_doubt, default=None)
 
     def _wrote_many(
-        self, items: Sequence[tuple[bytes, bytes]], batch: _core.Batch
+        self, items: Sequence[PutItem], batch: _core.Batch
     ) -> Iterable[PutResult | DynakvError]:
-        for (key, _), wrote in zip(items, batch.take_writes(), strict=True):
+        for item, wrote in zip(items, batch.take_writes(), strict=True):
+            key = item[0]
             if isinstance(wrote, DynakvError):
                 self._explain(key, wrote)
                 yield wrote

@@ -35,18 +35,21 @@ from dynakv._data.changes import (
 )
 from dynakv._data.conditions import IF_CONTEXT, OPTIONAL_IF_CONTEXT, PLAIN
 from dynakv._data.connection import BACKOFF_MAX
-from dynakv._data.requests import ATTEMPTS, STRONG_ATTEMPTS, BucketBase
+from dynakv._data.requests import ATTEMPTS, STRONG_ATTEMPTS, BucketBase, PutItem
+from dynakv._values.by_field import ByField
 from dynakv._values.classes import for_update
 from dynakv._values.codecs import Codec
 from dynakv._values.items import merge_items
 from dynakv._values.results import GetResult, PutResult, Resolver
 from dynakv._values.siblings import Sibling
+from dynakv._values.stamping import NOTHING_FOUND, Base, Stamper
 from dynakv.resolvers import merge_counters, union
 
 V = TypeVar("V")
 
 # With `allow_stale`, the read waits for owners during this share of the timeout.
 _STALE_READ_SHARE = 0.5
+_BUILT_IN = union.__module__, ByField.__module__
 
 
 def _without_replicas(read_at_ms: int, *, strict: bool = False) -> PortableGot:
@@ -62,7 +65,7 @@ class Update(Generic[V]):
     found: GetResult[V]
     _old: V | None
     _codec: Codec[V]
-    _raw: bytes
+    _item: PutItem
     _may_skip_condition: bool
 
     def __init__(
@@ -118,7 +121,7 @@ class Update(Generic[V]):
                 self._leaves_session = True
                 return False
             self.found = self._absent()
-        if self._allows_stale and not self._keeps_siblings():
+        if self._allows_stale and not self._bucket._keeps_siblings:
             raise ConfigError(
                 'allow_stale needs a bucket with conflict="siblings"; elsewhere the write would '
                 "replace the value that it has not read"
@@ -164,10 +167,17 @@ class Update(Generic[V]):
         if value is DELETE:
             self._may_skip_condition = False
             return True
-        self._raw = checked_value(self._codec.dump(value, self._key))
+        raw, stamps = self._codec.dump(value, self._key), b""
+        if stamper := self._stamper():
+            base = Base(self.found._versions or NOTHING_FOUND)
+            raw, stamps = stamper.stamped(self._key, raw, base)
+        self._item = self._key, checked_value(raw), stamps
         is_safe = self._allows_stale or self._loses_nothing()
-        self._may_skip_condition = is_safe and self._keeps_siblings()
+        self._may_skip_condition = is_safe and self._bucket._keeps_siblings
         return True
+
+    def _stamper(self) -> Stamper | None:
+        return self._bucket._stamper(self._resolver)
 
     def _may_yield_early(self) -> bool:
         """Whether a conflict may end in a sibling before the timeout."""
@@ -197,7 +207,7 @@ class Update(Generic[V]):
         if as_sibling or isinstance(found._got, PortableGot):
             condition = PLAIN
         expiry = expiry_of(None, found.expires_at) if self._expiry is None else self._expiry
-        items = ((self._key, self._raw),)
+        items = (self._item,)
         return self._bucket._start_put(items, self._options, tag, found.context, condition, expiry)
 
     def pause_after(self, error: DynakvError) -> float | None:
@@ -212,7 +222,7 @@ class Update(Generic[V]):
             return False
         may_be_stale = self._reads_one_owner and not self.found.strict
         is_last_resort = self._is_last() and self._resolver is not None and not may_be_stale
-        if not self._may_skip_condition and not (is_last_resort and self._keeps_siblings()):
+        if not self._may_skip_condition and not (is_last_resort and self._bucket._keeps_siblings):
             return False
         if isinstance(error, (QuorumUnavailable, QuorumTimeout)):
             return not error.in_doubt  # a sloppy write needs no owners
@@ -226,13 +236,13 @@ class Update(Generic[V]):
 
     def _resolver_may_drop_edit(self) -> bool:
         """The application's own resolver is trusted to merge; most built-in ones only choose."""
-        is_built_in = getattr(self._resolver, "__module__", None) == union.__module__
+        is_built_in = getattr(self._resolver, "__module__", None) in _BUILT_IN
         return is_built_in and self._resolver is not merge_counters and not self._may_yield_early()
 
     def wrote(self, write: _core.Batch) -> PutResult:
         if self.value is DELETE:
             return self._bucket._deleted(self._key, write)
-        return self._bucket._wrote((self._key, self._raw), write, has_kept=True)
+        return self._bucket._wrote(self._item, write, is_completed=True)
 
     def result(self, wrote: PutResult) -> GetResult[V]:
         found, expiry = self.found, self._expiry
@@ -243,10 +253,7 @@ class Update(Generic[V]):
             at_ms = found._expires_at_ms
         else:  # an estimate: the coordinator's clock sets the stored time
             at_ms = found._read_at_ms + round(expiry.ttl * 1000) if expiry.ttl else NEVER
-        return GetResult._made(found, self.value, self._raw, wrote.context, when, at_ms)
-
-    def _keeps_siblings(self) -> bool:
-        return self._bucket.properties.conflict == "siblings"
+        return GetResult._made(found, self.value, self._item[1], wrote.context, when, at_ms)
 
     def _is_last(self) -> bool:
         if self._attempts is not ATTEMPTS:

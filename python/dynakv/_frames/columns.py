@@ -16,9 +16,10 @@ from dynakv._values.codecs import bytes_codec, json_codec, str_codec
 from dynakv._values.records import fields_of
 from dynakv._values.results import GetResult
 
-_LOCAL_TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?"
+# Only the text that `put_frame` writes, so that it changes no cell of a frame that was read.
+_LOCAL_TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.(?!000000)\d{6}|\.\d{6}(?!000)\d{3})?"
 _NAIVE = re.compile(_LOCAL_TIME, re.ASCII)
-_AWARE = re.compile(_LOCAL_TIME + r"(?:Z|[+-]\d\d:\d\d)", re.ASCII)
+_AWARE = re.compile(_LOCAL_TIME + r"\+00:00", re.ASCII)
 # Only the text that `str` makes of an integer, so that "007" stays as it is.
 _INTEGER = re.compile(r"0|-?[1-9]\d{0,19}", re.ASCII)
 

@@ -88,8 +88,6 @@ def _keys(frame: pd.DataFrame, column: Hashable | None) -> list[bytes]:
 
 
 def _key(label: object, source: str) -> bytes:
-    if isinstance(label, datetime) and label.tzinfo is not None:
-        label = label.astimezone(UTC)  # so that the keys of a collection sort by time
     if isinstance(label, (int, np.integer, date, UUID)) and not isinstance(label, bool):
         label = _plain(label)
         label = label if label is None else str(label)
@@ -115,6 +113,8 @@ def _plain(cell: Any) -> Any:
         return None if math.isnan(cell) else cell
     if cell is pd.NA or cell is pd.NaT:
         return None
+    if isinstance(cell, datetime) and cell.tzinfo is not None:
+        cell = cell.astimezone(UTC)  # so that the texts sort by time
     if isinstance(cell, (date, time, pd.Timedelta)):
         return cell.isoformat()
     if isinstance(cell, np.datetime64):
@@ -123,6 +123,8 @@ def _plain(cell: Any) -> Any:
         return _plain(pd.Timedelta(cell))
     if isinstance(cell, (np.integer, np.floating, np.bool_)):
         return _plain(float(cell) if isinstance(cell, np.floating) else cell.item())
+    if isinstance(cell, Decimal) and cell.is_nan():
+        return None
     if isinstance(cell, (Decimal, UUID, pd.Period, pd.Interval)):
         return str(cell)
     if isinstance(cell, (list, tuple)) or (isinstance(cell, np.ndarray) and cell.ndim):

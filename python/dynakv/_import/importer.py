@@ -24,9 +24,9 @@ from dynakv import (
 from dynakv._backup.container_loader import ContainerLoader, Loaded
 from dynakv._backup.containers import Content
 from dynakv._backup.requests import Requests
-from dynakv._common.expiry import Expiry, as_datetime
+from dynakv._common.expiry import Expiry
 from dynakv._common.names import name_bytes
-from dynakv._data.conditions import IF_ABSENT, OVERWRITE
+from dynakv._data.conditions import IF_ABSENT, OVERWRITE, PLAIN
 from dynakv._data.key_operations import KeyOperations
 from dynakv._data.requests import PART
 from dynakv._data.size_estimate import SizeEstimate
@@ -107,7 +107,7 @@ class Importer:
             return
         values = [joined(each, self._values_of) for each in values]
         self._batch.append(values)
-        self._batch_bytes += sum(len(each.value) for each in values)
+        self._batch_bytes += sum(len(each.value) + len(each.stamps) for each in values)
         count_max = PART
         if self._condition == IF_ABSENT:
             count_max = min(PART, self._present[values[0].bucket].keys_per_batch)
@@ -135,10 +135,10 @@ class Importer:
         started = []
         for (_, _, content_type, is_typed, expiry), group in groups.items():
             handle = self._handle(group[0][0], content_type)
-            items = [(values[0].key, values[0].value) for values in group]
+            items = [(first.key, first.value, first.stamps) for first, *_ in group]
             if is_typed:
                 condition = ONLY_IF_ABSENT if self._condition == IF_ABSENT else ALWAYS
-                for values, (key, value) in zip(group, items, strict=True):
+                for values, (key, value, _) in zip(group, items, strict=True):
                     with about(values[0]):
                         steps = steps_for(content_type, value, expiry)
                         batch = handle._start_operate(key, steps, handle._options, 0, condition)
@@ -228,10 +228,8 @@ class Importer:
 
     def _put(self, record: Record, context: Context | None) -> None:
         with about(record), warnings.catch_warnings(action="ignore", category=SiblingsWarning):
-            self._handle(record, record.content_type).put(
-                record.key,
-                record.value,
-                context=context,
-                ttl=record.expiry.ttl or None,
-                expires_at=as_datetime(record.expiry.at_ms),
-            )
+            handle = self._handle(record, record.content_type)
+            item = record.key, record.value, record.stamps
+            batch = handle._start_put((item,), handle._options, 0, context, PLAIN, record.expiry)
+            batch.wait()
+            handle._wrote(item, batch)

@@ -12,7 +12,7 @@ from itertools import chain, filterfalse
 from pathlib import PurePath
 from typing import Any, NamedTuple
 
-from dynakv import BucketProperties, ConfigError, DynakvError, json_codec
+from dynakv import BucketProperties, ConfigError, DynakvError, _core, json_codec
 from dynakv._common.arguments import bucket_name, checked_value, encode_key
 from dynakv._common.escapes import quoted
 from dynakv._common.expiry import PERMANENT, Expiry, expiry_of, unix_milliseconds
@@ -59,6 +59,8 @@ class Record(NamedTuple):
     one's, and their total."""
     rest: int = 0
     """Unless zero, identifies the further records of such a key; see `Staging.values_of`."""
+    stamps: bytes = b""
+    """The encoded field stamps of an exported value."""
     names_bucket: bool = False
     """The bucket comes from the input, and not from an option. `Staging` does not keep this."""
     bucket_kind: str = ""
@@ -123,6 +125,13 @@ def _bucket_kind_in(fields: Fields) -> str:
     if (kind := fields.text("bucket_kind")) and kind not in _BUCKET_KINDS:
         raise ConfigError(f"'bucket_kind' is {kind[:40]!r}; use one of {', '.join(_BUCKET_KINDS)}")
     return kind
+
+
+def _stamps_in(fields: Fields) -> bytes:
+    encoded = fields.binary("field_stamps") or b""
+    if len(encoded) > _core.STAMP_BYTES_MAX:
+        raise ConfigError(f"'field_stamps_base64' may hold {_core.STAMP_BYTES_MAX >> 10} KiB")
+    return encoded
 
 
 def _part_in(fields: Fields) -> tuple[int, int, int] | None:
@@ -209,6 +218,7 @@ class Schema:
                 is_data_type,
                 expiry or self.expiry,
                 _part_in(fields) if is_data_type else None,
+                stamps=b"" if self.is_foreign else _stamps_in(fields),
                 names_bucket=bool(own_bucket),
                 bucket_kind="" if self.is_foreign else _bucket_kind_in(fields),
             )

@@ -31,16 +31,19 @@ def _parts_error(line: int, first: Record) -> LineError:
 
 
 def _row(record: Record) -> tuple[Any, ...]:
-    line, bucket, collection, key, value, content_type, is_typed, expiry, _, rest, *_ = record
+    line, bucket, collection, key, value, content_type, is_typed, expiry, _, rest, stamps, *_ = (
+        record
+    )
     place = name_bytes(bucket), collection, key
-    return line, *place, value, name_bytes(content_type), is_typed, *expiry, rest, zlib.crc32(key)
+    typed = name_bytes(content_type), is_typed
+    return line, *place, value, *typed, *expiry, rest, stamps, zlib.crc32(key)
 
 
 def _record(row: tuple[Any, ...]) -> Record:
-    line, bucket, collection, key, value, content_type, is_typed, ttl, at_ms, rest, _ = row
+    line, bucket, collection, key, value, content_type, is_typed, ttl, at_ms, rest, stamps, _ = row
     place = name_from(bucket), collection, key
     typed = name_from(content_type), bool(is_typed)
-    return Record(line, *place, value, *typed, Expiry(ttl, at_ms), rest=rest)
+    return Record(line, *place, value, *typed, Expiry(ttl, at_ms), rest=rest, stamps=stamps)
 
 
 class Staging:
@@ -50,11 +53,11 @@ class Staging:
         self._database = database
         database.execute(
             "CREATE TABLE records (line, bucket, collection, key, value, content_type, is_typed, "
-            "ttl, expires_at_ms, rest, key_hash)"
+            "ttl, expires_at_ms, rest, stamps, key_hash)"
         )
         database.execute("CREATE TABLE parts (rest, number, value, PRIMARY KEY (rest, number))")
         database.executemany(
-            "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            "INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
             map(_row, self._firsts(records)),
         )
         database.execute(f"CREATE INDEX by_key ON records ({_KEY})")

@@ -71,7 +71,7 @@ class ValueChoice:
 
     def of(self, records: Iterable[Record]) -> list[Record]:
         """Return the distinct, unexpired values that a key is to have."""
-        values: dict[tuple[bytes, str, int], Record] = {}
+        values: dict[tuple[bytes, str, int, bytes], Record] = {}
         size, now = 0, self._wall_clock()
         for record in records:
             if values and self._repeated != "siblings":
@@ -80,8 +80,10 @@ class ValueChoice:
                     continue
                 values.clear()
                 size = 0
-            same = record.value, record.content_type, record.rest
-            size += 0 if same in values else len(record.value) + _VALUE_OVERHEAD_BYTES
+            has_stamps = record.stamps and self._targets.kind_of(record.bucket) == "siblings"
+            stamps = record.stamps if has_stamps else b""
+            same = record.value, record.content_type, record.rest, stamps
+            size += 0 if same in values else len(record.value) + len(stamps) + _VALUE_OVERHEAD_BYTES
             values[same] = max(record, values.get(same, record), key=lambda it: _end_ms(it, now))
             if size > _KEY_BYTES_MAX and len(values) > 1:
                 self._live(values.values(), now)

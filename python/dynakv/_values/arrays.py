@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+from tokenize import TokenError
 from typing import TYPE_CHECKING, Any
 
 from dynakv._common.exceptions import ArgumentTypeError
@@ -10,6 +11,9 @@ from dynakv._values.codecs import Codec
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
+
+# NumPy parses the header as Python, and by default only up to 10,000 bytes: some 400 fields.
+_HEADER_BYTES_MAX = 256 << 10
 
 
 def _encode_array(value: NDArray[Any]) -> bytes:
@@ -28,6 +32,8 @@ def _encode_array(value: NDArray[Any]) -> bytes:
         )
     out = io.BytesIO()
     np.save(out, value, allow_pickle=False)
+    if out.tell() - value.nbytes > _HEADER_BYTES_MAX:
+        raise ValueError("its dtype has too many fields; store a two-dimensional array instead")
     return out.getvalue()
 
 
@@ -35,7 +41,9 @@ def _decode_array(raw: bytes) -> NDArray[Any]:
     from numpy.lib.format import read_array
 
     try:
-        return read_array(io.BytesIO(raw), allow_pickle=False)
+        return read_array(io.BytesIO(raw), allow_pickle=False, max_header_size=_HEADER_BYTES_MAX)
+    except (TokenError, SyntaxError, LookupError, TypeError, RecursionError) as error:
+        raise ValueError("its header is malformed") from error
     except (MemoryError, OverflowError) as error:
         raise ValueError("its header names an array that does not fit in memory") from error
 

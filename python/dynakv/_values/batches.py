@@ -46,9 +46,8 @@ def _table(keys: Iterable[object], outcomes: Iterable[object], count: int) -> _T
 
 def _words(outcome: object) -> object:
     if isinstance(outcome, PutResult):
-        verb = "deleted" if outcome.dot is None else "written"
         beside = f"; {counted(outcome.survivors, 'sibling')} kept" * bool(outcome.survivors)
-        return f"{verb} on {', '.join([*outcome.acked, *map(str, outcome.hinted)])}{beside}"
+        return f"acknowledged by {', '.join([*outcome.acked, *map(str, outcome.hinted)])}{beside}"
     if isinstance(outcome, GetResult):
         return _content(outcome)
     return f"{type(outcome).__name__}: {outcome}"

@@ -15,10 +15,11 @@ from typing import Any, Protocol, TypeAlias, TypeVar, overload
 
 from dynakv._common.escapes import printable
 from dynakv._common.exceptions import ArgumentTypeError
-from dynakv._values import stored
+from dynakv._values import defaults, documents, stored
 from dynakv._values.class_kind import ClassKind, is_type, kind_of
 from dynakv._values.codecs import Codec, json_codec, json_member, lenient_json
 from dynakv._values.read_back import first_difference
+from dynakv._values.records import is_struct, unwrapped
 from dynakv._values.rewrite import Rewrite, unknown_fields
 from dynakv._values.siblings import NOT_DECODED, Sibling, write_order
 
@@ -28,6 +29,7 @@ V_co = TypeVar("V_co", covariant=True)
 # What the libraries and the application's validators raise besides ValueError.
 _MISFITS = (TypeError, AssertionError, RecursionError)
 _NAMES_SHOWN = 20
+_LEAVES = frozenset({str, bytes, bool, type(None)})
 
 
 class _Adapter(Protocol[V_co]):
@@ -139,6 +141,68 @@ def with_unknown_fields(
         return None
     over = dataclasses.replace(codec, encode=functools.partial(functions.encode_over, forms))
     return over.dump(codec.load(raw, key), key)
+
+
+def written_document(codec: Codec[Any], load: Callable[[], object], plain: bytes | None) -> Any:
+    """Return the JSON that a put of a value would write, with objects for records that are arrays.
+
+    `plain` is that put's text, if it is at hand.
+    """
+    functions = _functions_of(codec)
+    if functions is None or (plain and b"[" not in plain):
+        return documents.parse(plain or lenient_json(load()))
+    converter, value = functions.kind.converter, load()
+
+    def named(part: Any, written: Any) -> Any:
+        if isinstance(written, list) and is_struct(type(part)):
+            parts = converter.parts(part, written)
+            return {str(at): named(parts.get(at), each) for at, each in enumerate(written)}
+        if isinstance(written, dict) and not _LEAVES.issuperset(map(type, written.values())):
+            parts = converter.parts(part, written)
+            return {key: named(parts.get(key), each) for key, each in written.items()}
+        return written
+
+    return named(unwrapped(value), documents.parse(plain or functions._dump(converter.dump, value)))
+
+
+def defaults_in(codec: Codec[Any], value: object) -> defaults.Defaults:
+    functions = _functions_of(codec)
+    return defaults.find(functions.kind.converter, value) if functions else defaults.Defaults({})
+
+
+def has_unknown_fields(codec: Codec[Any], raw: bytes) -> bool:
+    functions = _functions_of(codec)
+    assert functions is not None
+    form = functions.foreign_form(raw)
+    return form is not None and any(part.unknown for part in form.walk())
+
+
+def with_unknown_from(
+    codec: Codec[Any], raw: bytes, merged: dict[str, Any], written: tuple[Any, Any]
+) -> bytes:
+    """Return an encoded value whose unknown fields are those of the merged siblings.
+
+    `written` is the JSON of the old and the new value. A nested record that differs between them
+    may have moved, so it keeps the unknown fields that it has.
+    """
+    functions = _functions_of(codec)
+    if functions is None or not (form := functions.foreign_form(raw)):
+        return raw
+
+    def replace(part: stored.Stored, latest: Any, old: Any, new: Any) -> None:
+        if not all(isinstance(each, dict) for each in (part.data, latest, old, new)):
+            return
+        for name in part.unknown:
+            if name in latest:
+                part.data[name] = latest[name]
+            else:
+                del part.data[name]
+        for key, each in (part.parts or {}).items():
+            if len(each.path) == 1 and old.get(key) == new.get(key):
+                replace(each, latest.get(each.path[0]), old.get(key), new.get(key))
+
+    replace(form, merged, *written)
+    return documents.write(form.data)
 
 
 def for_update(codec: Codec[V], siblings: Sequence[Sibling[V]], old: object) -> Codec[V]:

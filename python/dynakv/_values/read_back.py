@@ -45,7 +45,8 @@ def _in_parts(ours: dict[Any, Any], theirs: dict[Any, Any], step: str) -> str | 
     if _SCALARS.issuperset(map(type, ours.values())) and ours == theirs:  # much faster
         return None
     if ours.keys() != theirs.keys():
-        return ""
+        lost = [key for key in ours if key not in theirs and isinstance(key, str)]
+        return step.format(lost[0]) if lost else ""
     for key, part in ours.items():
         if (rest := first_difference(part, theirs[key])) is not None:
             return step.format(key) + rest

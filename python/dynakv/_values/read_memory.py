@@ -1,7 +1,7 @@
-"""Remembers the stored JSON that was read, so that a later put can keep its unknown fields.
+"""Remembers the values that were read, so that a later put can continue them.
 
 The memory is a cache for the whole process. It knows what it may have evicted, and the put then
-reads the key again (_data/kept_fields.py).
+reads the key again (_data/continuing.py).
 """
 
 from __future__ import annotations
@@ -13,14 +13,15 @@ from collections import OrderedDict
 from typing import NamedTuple
 
 from dynakv import _core
+from dynakv._values.stamps import Version
 
 BYTES_MAX = 32 << 20
 # The objects of an entry, beyond the bytes of its values and its key.
-_ENTRY_BYTES = 400
+_ENTRY_BYTES = 700
 _EVICTED_BITS = 1 << 25
 
 # The values of a key, from the newest to the oldest.
-Raws = tuple[bytes, ...]
+Versions = tuple[Version, ...]
 
 
 class SessionKey(NamedTuple):
@@ -41,8 +42,9 @@ class SessionKey(NamedTuple):
 Name = bytes | SessionKey
 
 
-def _size(name: Name, raws: Raws) -> int:
-    return _ENTRY_BYTES + len(name if isinstance(name, bytes) else name.key) + sum(map(len, raws))
+def _size(name: Name, versions: Versions) -> int:
+    stored = sum(len(each[0]) + len(each[1]) for each in versions)
+    return _ENTRY_BYTES + len(name if isinstance(name, bytes) else name.key) + stored
 
 
 class ReadMemory:
@@ -51,27 +53,27 @@ class ReadMemory:
     def __init__(self) -> None:
         self._generation = _core.fork_generation()
         self._lock = threading.RLock()
-        self._entries: OrderedDict[Name, Raws] = OrderedDict()
+        self._entries: OrderedDict[Name, Versions] = OrderedDict()
         self._bytes = 0
         # A bit for each evicted key of a live session. A collision costs only a read.
         self._evicted = bytearray()
 
-    def find(self, name: Name) -> Raws | None:
+    def find(self, name: Name) -> Versions | None:
         """Return the values, or None if they are unknown. A session may have seen none."""
         with self._lock:
-            raws = self._entries.get(name)
-            return () if raws is None and self._is_known_without_entry(name) else raws
+            versions = self._entries.get(name)
+            return () if versions is None and self._is_known_without_entry(name) else versions
 
-    def note(self, name: Name, raws: Raws | None) -> None:
+    def note(self, name: Name, versions: Versions | None) -> None:
         """Replace the values; None makes them unknown."""
         with self._lock:
             if (old := self._entries.pop(name, None)) is not None:
                 self._bytes -= _size(name, old)
-            if raws is None:
+            if versions is None:
                 self._mark_evicted(name)
-            elif raws or not self._is_known_without_entry(name):
-                self._entries[name] = raws
-                self._bytes += _size(name, raws)
+            elif versions or not self._is_known_without_entry(name):
+                self._entries[name] = versions
+                self._bytes += _size(name, versions)
             while self._bytes > BYTES_MAX:
                 oldest, its = self._entries.popitem(last=False)
                 self._bytes -= _size(oldest, its)

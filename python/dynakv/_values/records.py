@@ -10,6 +10,7 @@ import dataclasses
 import functools
 import inspect
 import sys
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -101,6 +102,11 @@ def fields_of(value: Any) -> dict[str, Any] | None:
     if dataclasses.is_dataclass(type(value)):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     return None
+
+
+def record_in(value: Any) -> Mapping[Any, Any] | None:
+    """The same, but a dict is a record too."""
+    return value if isinstance(value, Mapping) else fields_of(value)
 
 
 def with_fields(value: Any, fields: dict[str, Any]) -> Any:

@@ -18,16 +18,17 @@ from dynakv._common.expiry import NEVER, as_datetime, latest
 from dynakv._common.explain import Explain
 from dynakv._common.portable import PortableGot, PortableWrote, no_resolver, portable
 from dynakv._core import Context
+from dynakv._values.by_field import ByField
 from dynakv._values.classes import for_merged, is_json, keeps_unknown_fields
 from dynakv._values.codecs import Codec
-from dynakv._values.read_memory import Raws, read_memory
+from dynakv._values.read_memory import Versions, read_memory
 from dynakv._values.siblings import (
     NOT_DECODED,
     Dot,
     Sibling,
+    distinct,
     expiry_field,
-    raws_of,
-    without_reordered,
+    versions_of,
 )
 
 V = TypeVar("V")
@@ -213,8 +214,8 @@ class GetResult(Generic[V]):
             if fields and not fields[0][0] and self._typed and self._typed[0] in CONTAINER_TYPES:
                 codec = _CONTAINER_CODEC
             siblings = tuple(Sibling._from_core(field, key, codec) for field in fields)
-            if len(siblings) > 1 and is_json(codec):
-                siblings = without_reordered(siblings)
+            if len(siblings) > 1 and (is_json(codec) or any(it._stamps for it in siblings)):
+                siblings = distinct(siblings, is_json=is_json(codec))
             if self._raw is not None:
                 siblings[0]._raw, siblings[0]._value = self._raw, self._value
             self._siblings = siblings
@@ -267,14 +268,18 @@ class GetResult(Generic[V]):
         if self._context is None:
             assert isinstance(self._got, _core.Got)
             self._context = self._got.context
-            if keeps_unknown_fields(self._codec):
-                read_memory().note(bytes(self._context), self._raws)
+            if isinstance(self._resolver, ByField) or keeps_unknown_fields(self._codec):
+                read_memory().note(bytes(self._context), self._versions)
         return self._context
 
     @property
-    def _raws(self) -> Raws:
-        only = self._raw or (isinstance(self._got, _core.Got) and self._got.only_value())
-        return (only,) if only else raws_of(self.siblings)
+    def _versions(self) -> Versions:
+        got = self._got
+        if not isinstance(got, _core.Got):
+            return versions_of(self.siblings)
+        if only := got.only_version():
+            return ((*only, got.context if only[1] else None),)
+        return tuple((*each[:4], got.context) for each in versions_of(self.siblings))
 
     @property
     def _has_sessions(self) -> bool:

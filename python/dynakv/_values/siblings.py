@@ -14,6 +14,7 @@ from dynakv._common.names import name_from
 from dynakv._core import Context
 from dynakv._values import documents
 from dynakv._values.codecs import Codec
+from dynakv._values.stamps import Version
 
 V = TypeVar("V")
 V_co = TypeVar("V_co", covariant=True)
@@ -62,10 +63,12 @@ class Sibling(Generic[V_co]):
         "_codec",
         "_content_type",
         "_context",
+        "_copies",
         "_dot",
         "_expires_at_ms",
         "_key",
         "_raw",
+        "_stamps",
         "_value",
         "_write_id",
         "_written_at",
@@ -92,14 +95,17 @@ class Sibling(Generic[V_co]):
         self._write_id = 0
         self._codec: Codec[Any] | None = None
         self._key = b""
+        self._stamps = b""
+        # The equal values that it stands for, if their stamps may differ.
+        self._copies: tuple[Version, ...] = ()
 
     @staticmethod
     def _from_core(fields: _core.SiblingFields, key: bytes, codec: Codec[V]) -> Sibling[V]:
-        raw, (actor, counter), context, written_at, content_type, write_id, expires_at_ms = fields
+        raw, dot, context, written_at, content_type, write_id, expires_at_ms, stamps = fields
         sibling: Sibling[V] = Sibling(
             NOT_DECODED,
             raw=raw,
-            dot=Dot(actor, counter),
+            dot=Dot(*dot),
             context=context,
             written_at_packed=written_at,
             content_type=name_from(content_type) if content_type else "",
@@ -108,7 +114,25 @@ class Sibling(Generic[V_co]):
         sibling._write_id = write_id
         sibling._codec = codec
         sibling._key = key
+        sibling._stamps = stamps
         return sibling
+
+    @staticmethod
+    def _from_version(version: Version, key: bytes, codec: Codec[V]) -> Sibling[V]:
+        raw, stamps, written_at, dot, _ = version
+        sibling: Sibling[V] = Sibling(
+            NOT_DECODED, raw=raw, dot=dot and Dot(*dot), written_at_packed=written_at
+        )
+        sibling._codec, sibling._key, sibling._stamps = codec, key, stamps
+        return sibling
+
+    @property
+    def _versions(self) -> tuple[Version, ...]:
+        return (self._raw, self._stamps, self._written_at, self._dot, None), *self._copies
+
+    @property
+    def _has_stamps(self) -> bool:
+        return bool(self._stamps or self._copies)
 
     def __getstate__(self) -> tuple[None, dict[str, Any]]:
         with suppress(Exception):  # it stays as it is, and raises when it is asked for
@@ -169,13 +193,14 @@ def write_order(sibling: Sibling[Any]) -> tuple[int, tuple[int, int]]:
     return sibling.written_at_packed, sibling.dot or (0, 0)
 
 
-def raws_of(siblings: Sequence[Sibling[Any]]) -> tuple[bytes, ...]:
-    """Return their stored bytes, from the newest to the oldest."""
-    return tuple(each.raw for each in sorted(siblings, key=write_order, reverse=True))
+def versions_of(siblings: Sequence[Sibling[Any]]) -> tuple[Version, ...]:
+    """Return what they store, from the newest to the oldest."""
+    newest_first = sorted(siblings, key=write_order, reverse=True)
+    return tuple(version for each in newest_first for version in each._versions)
 
 
-def without_reordered(siblings: Sequence[Sibling[V]]) -> tuple[Sibling[V], ...]:
-    """Treat JSON that differs only in the order of keys as the core treats equal bytes.
+def distinct(siblings: Sequence[Sibling[V]], *, is_json: bool) -> tuple[Sibling[V], ...]:
+    """Treat values that differ only in stamps, or in the order of JSON keys, as equal ones.
 
     The sibling that expires last, or else the newest, stands for all (domain/object/reader_view.h).
     """
@@ -183,7 +208,7 @@ def without_reordered(siblings: Sequence[Sibling[V]]) -> tuple[Sibling[V], ...]:
     groups: dict[object, list[Sibling[V]]] = {}
     for sibling in siblings:
         form = sibling.raw
-        if sizes[len(form)] > 1:
+        if is_json and sizes[len(form)] > 1:
             with suppress(ValueError, RecursionError):
                 form = documents.write(documents.parse(form), sort_keys=True)
         groups.setdefault((form, sibling.content_type), []).append(sibling)
@@ -194,6 +219,8 @@ def without_reordered(siblings: Sequence[Sibling[V]]) -> tuple[Sibling[V], ...]:
         for each in group:
             if each is not one and one.context is not None and each.context is not None:
                 one._context = one.context | each.context
+        if any(each._stamps for each in group):
+            one._copies = versions_of([each for each in group if each is not one])
         shown.append(one)
     return tuple(shown)
 

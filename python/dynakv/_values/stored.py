@@ -41,6 +41,8 @@ class Stored:
     unknown: dict[Any, Any] = field(default_factory=dict)
     # The names of a record's fields that a put would write, but that are not stored.
     defaulted: set[str] = field(default_factory=set)
+    # The names of a record's fields, by the keys or indexes that a put would give them.
+    names: dict[Any, str] = field(default_factory=dict)
 
     def walk(self) -> Iterator[Stored]:
         yield self
@@ -134,6 +136,7 @@ def _pair(
     names: dict[Any, str] = {each.written: each.name for each in fields}
     if is_struct(type(value)) and is_positional(value):
         names = positions_of(value)
+    whole.names = names
     whole.defaulted = {names[key] for key in written.keys() - whole.parts.keys() if key in names}
     known = {part.path[0] for part in whole.parts.values()}
     whole.unknown = {key: each for key, each in data.items() if key not in known}

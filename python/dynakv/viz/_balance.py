@@ -35,8 +35,8 @@ def balance(source: object, *, bucket: str = ITS_BUCKET) -> Figure:
     """Draw the slots of each node against its fair share, and the bytes that it stores of a bucket.
 
     A node's fair share is proportional to its capacity. Nodes that are down or sick are marked.
-    Bytes are those before compression, and need a cluster, client or handle that may read the
-    bucket. More than 32 nodes are drawn as a histogram of their slots.
+    Bytes are those before compression, and need a real cluster, or a client or handle that may read
+    the bucket. More than 32 nodes are drawn as a histogram of their slots.
 
     During rebalancing, the bars show the replicas that serve reads. Diamonds mark the counts after
     the move or, once reads have switched, before it.

@@ -220,3 +220,25 @@ def test_a_recorder_sees_the_delete_of_an_update(sim):
     keys.put("k", 1)
     keys.update("k", lambda _: DELETE)
     assert [each.verb for each in recorder] == ["put", "get", "delete"]
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("lost_for", [0.05, 1.0, 60])
+def test_a_delete_whose_reply_is_lost_never_runs_the_function_again(sim, kind, lost_for):
+    jobs, seen = handle(sim.client("a"), kind), []
+    jobs.put("job", "print")
+
+    def pop(job):
+        seen.append(job)
+        sim.partition([0, 1, 2], "a", one_way=True)
+        sim.at(sim.now + lost_for, sim.heal)
+        return DELETE
+
+    failure = None
+    try:
+        jobs.update("job", pop)
+    except dynakv.DynakvError as error:
+        failure = error
+    assert failure is None or failure.in_doubt
+    sim.run_for(70)
+    assert (seen, "job" in jobs) == (["print"], False)

@@ -6,12 +6,11 @@ The two examples that use a Redis client need sockets, so they run on real nodes
 import asyncio
 import itertools
 import random
-from collections import Counter
 from contextlib import suppress
 
 import dynakv
 import pytest
-from dynakv.resolvers import merge_counters, union
+from dynakv.resolvers import by_field, union
 
 from tests.py.project.programs import functions_of, load
 
@@ -62,22 +61,21 @@ def handles(sim, bucket, **options):
     return {name: sim.client(name).bucket(bucket, **options) for name in [*NAMES, "reader"]}
 
 
-def test_tags_and_votes_keep_every_update(dynakv_sim):
+def test_tags_and_records_keep_every_update(dynakv_sim):
     tags = handles(dynakv_sim, "tags", resolver=union)
-    votes = handles(dynakv_sim, "votes", resolver=merge_counters)
-    count_one = functions_of("docs/guides/merging.md")["count_one"]
-    added, tried, counted = set(), Counter(), Counter()
+    people = handles(dynakv_sim, "people", resolver=by_field({}))
+    people["reader"].put("ann", {}, w="all")
+    added, patched = set(), set()
 
     def step(name, number):
         tags[name].update("photo", lambda known: [*(known or []), number])
         added.add(number)
-        tried[name] += 1
-        votes[name].update("poll", count_one(name))
-        counted[name] += 1
+        people[name].patch("ann", {str(number): name}, allow_stale=True)
+        patched.add(str(number))
 
     race(dynakv_sim, step)
     assert set(tags["reader"]["photo"]) >= added
-    assert tried >= Counter(votes["reader"]["poll"]) >= counted > Counter()
+    assert set(people["reader"]["ann"]) >= patched > set()
 
 
 @pytest.mark.dynakv(nodes=5, buckets={"stats": {"conflict": "crdt"}})

@@ -4,6 +4,7 @@ import asyncio
 import io
 import json
 import pickle
+import warnings
 from dataclasses import dataclass
 from decimal import Decimal
 
@@ -76,7 +77,7 @@ def test_rows_are_plain_json_and_other_types_become_text(table):
     assert record == {
         "id": "10001",
         "7": [1.5, None],
-        "at": "2030-01-31T12:00:00+01:00",
+        "at": "2030-01-31T11:00:00+00:00",
         "price": "1.10",
         "kind": "a",
         "wait": "P1DT0H0M0S",
@@ -97,6 +98,7 @@ def test_rows_are_plain_json_and_other_types_become_text(table):
         (pd.DataFrame({"a": [1, np.inf]}), "column 'a'.*key b'1'.*infinity"),
         (pd.DataFrame({"a": [1, b"x"]}), "no form for bytes"),
         (pd.DataFrame({"a": [1, {1: 2}]}), "keys are not text"),
+        (pd.DataFrame({"a": ["x", "\ud800"]}, dtype=object), "b'1' cannot be encoded"),
         (pd.Series([1]), "to_frame"),
     ],
 )
@@ -122,6 +124,47 @@ def test_a_class_checks_the_rows_and_its_instances_become_rows(kv, key):
     assert_frame_equal(to_frame(cities.get_many(["0", "missing", "1"])), frame)
 
 
+def test_a_row_beyond_the_hard_limit_writes_nothing(table):
+    with pytest.raises(dynakv.ValueTooLarge, match="row with key b'1'"):
+        put_frame(table, pd.DataFrame({"a": ["x", "x" * (16 << 20)]}))
+    assert to_frame(table.scan()).empty
+
+
+def test_a_class_keeps_the_fields_that_it_lacks_and_further_columns_are_stored(kv, key):
+    @dataclass
+    class Older:
+        n: int
+
+    newer, older = kv.bucket(key, codec=dynakv.json_codec), kv.bucket(key, codec=Older)
+    newer.put("a", {"n": 1, "new": 5})
+    put_frame(older, to_frame(older.scan()) + 1)
+    assert newer["a"] == {"n": 2, "new": 5}
+    put_frame(older, pd.DataFrame({"n": [1], "more": [2]}, index=["b"]))
+    assert newer["b"] == {"n": 1, "more": 2}
+
+
+def test_editing_one_column_spares_concurrent_changes_to_others(cluster, key):
+    one, two = (
+        cluster.client().bucket(key, codec=dynakv.json_codec, resolver=by_field({})) for _ in "ab"
+    )
+    times = {"z": "2030-01-31T12:00:00Z", "ms": "2030-01-31T12:00:00.500"}
+    one.put_many({"a": {"n": 1, "price": 10} | times, "b": {"n": 1, "price": 2.5, "note": "x"}})
+    frame = to_frame(one.scan())
+    change = {"price": 99, "note": "vip", "z": "2031-01-01T00:00:00Z", "ms": "2031"}
+    two.patch("a", change)
+    frame["n"] += 1
+    with pytest.warns(dynakv.SiblingsWarning):
+        put_frame(one, frame)
+    assert two["a"] == {"n": 2} | change
+
+
+def test_offsets_with_seconds_and_a_decimal_nan(table):
+    at = pd.Series(pd.to_datetime(["1930-01-01", "2030-01-01"])).dt.tz_localize("Africa/Monrovia")
+    put_frame(table, pd.DataFrame({"at": at, "price": [Decimal("NaN"), Decimal(1)]}))
+    frame = to_frame(table.scan()).sort_index()
+    assert (frame["at"].tolist(), frame["price"].isna().tolist()) == (at.tolist(), [True, False])
+
+
 def test_siblings_are_resolved_or_raise_and_overwrite_avoids_them(cluster, key):
     frame = pd.DataFrame({"z": [1, 2, 3], "a": [4, 5, 6]})
     with cluster.client() as one, cluster.client() as two:
@@ -141,7 +184,7 @@ def test_siblings_are_resolved_or_raise_and_overwrite_avoids_them(cluster, key):
 def test_a_failed_batch_stops_the_load_and_says_where(table, monkeypatch, capsys):
     monkeypatch.setattr(frames, "_BATCH_ROWS", 2)
     monkeypatch.setattr(frames, "_BAR_DELAY_S", 0)
-    frame = pd.DataFrame({"text": ["a", "b", "c", "\ud800", "e"]}, dtype=object)
+    frame = pd.DataFrame({"text": ["a", "b", "c", "d" * (8 << 20), "e"]})
     with pytest.raises(dynakv.BatchError, match="first 2 of 5 rows") as raised:
         put_frame(table, frame)
     assert raised.value.in_doubt
@@ -206,6 +249,20 @@ def test_the_array_codec_refuses_pickle_and_what_it_would_change():
     for raw in pickled.getvalue(), pickle.dumps(1), huge.getvalue(), cut, b"":
         with pytest.raises(dynakv.ConfigError, match="is not a NumPy array"):
             codec.load(raw, b"k")
+
+
+def test_the_array_codec_reads_every_header_that_it_writes():
+    codec = dynakv.array_codec
+    wide, too_wide = (np.zeros(1, [(f"column {i}", "f8") for i in range(n)]) for n in (500, 20_000))
+    assert codec.load(codec.dump(wide, b"k"), b"k").dtype == wide.dtype
+    with (
+        pytest.raises(dynakv.ConfigError, match="too many fields"),
+        warnings.catch_warnings(action="ignore"),
+    ):
+        codec.dump(too_wide, b"k")
+    for header in b"{'descr': (", b"{'descr': (), 'fortran_order': False, 'shape': ()}", b"{[]: 1}":
+        with pytest.raises(dynakv.ConfigError, match="is not a NumPy array"):
+            codec.load(b"\x93NUMPY\1\0" + len(header).to_bytes(2, "little") + header, b"k")
 
 
 def test_check_resolver_compares_arrays():

@@ -59,6 +59,13 @@ py::tuple pack_records(const py::bytes& bucket, const py::list& keys, const py::
   return py::make_tuple(py::bytes(chunk), count);
 }
 
+bool records_have_stamps(const py::bytes& page) {
+  for (ByteReader in(borrow_bytes(page)); !in.at_end();) {
+    if (unwrap(decode_outline(unwrap(read_backup_record(in)).object)).has_stamps) return true;
+  }
+  return false;
+}
+
 /// The records, the offset after them, and their number of keys.
 py::tuple unpack_records(const py::bytes& chunk, std::size_t offset, std::size_t count_max) {
   const BytesView all = borrow_bytes(chunk);
@@ -183,7 +190,7 @@ std::shared_ptr<LayoutView> layout_with_users(const LayoutView& view, const Save
   return std::make_shared<LayoutView>(std::make_shared<const Layout>(std::move(next)));
 }
 
-/// The bytes, content type and expiry time of an object's single sibling.
+/// The bytes, label (field_stamps.h) and expiry time of an object's single sibling.
 py::tuple only_value_fields(BytesView encoded) {
   const Object object = unwrap(decode_object(encoded));
   if (object.siblings().size() != 1) {
@@ -198,6 +205,7 @@ py::tuple only_value_fields(BytesView encoded) {
 
 void bind_backup(py::module_& module) {
   module.def("pack_records", &pack_records, py::arg("bucket"), py::arg("keys"), py::arg("results"));
+  module.def("records_have_stamps", &records_have_stamps, py::arg("page"));
   module.def("unpack_records", &unpack_records, py::arg("chunk"), py::arg("offset"),
              py::arg("count_max"));
   module.def("join_stored", &join_stored, py::arg("conflict"), py::arg("replicas"),

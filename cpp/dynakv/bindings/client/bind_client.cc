@@ -12,6 +12,7 @@
 #include "dynakv/bindings/common/bind_errors.h"
 #include "dynakv/bindings/common/layout_view.h"
 #include "dynakv/bindings/common/results.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_operation.h"
 #include "dynakv/node/observe/health_findings.h"
@@ -136,6 +137,7 @@ SharedBatch put(const SharedClient& client, const py::bytes& bucket, const py::s
     WriteOperation write = form;
     write.key = Bytes(view_of(pair[0]));
     write.value = Bytes(view_of(pair[1]));
+    if (pair.size() > 2) write.content_type = encode_label({content_type, view_of(pair[2])});
     scopes.push_back(context_scope(form.bucket, write.key));
     set_context(write, context, scopes.back());
     operations.emplace_back(std::move(write));

@@ -9,6 +9,7 @@
 #include "dynakv/bindings/common/explain_fields.h"
 #include "dynakv/bindings/common/results.h"
 #include "dynakv/domain/object/context_token.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/typed_operation.h"
@@ -134,25 +135,48 @@ py::list typed_version(Got& got) {
   if (object.kind() == ObjectKind::strong) {
     dot.counter = object.context().highest_counter_of(dot.actor);
   }
-  fields.append(py::make_tuple(py::bytes(value), as_tuple(dot), token_of(got),
-                               newest->payload.written_at.packed,
-                               py::bytes(Bytes(shown.content_type)), 0, shown.expires_at_ms));
+  fields.append(py::make_tuple(
+      py::bytes(value), as_tuple(dot), token_of(got), newest->payload.written_at.packed,
+      py::bytes(Bytes(shown.content_type)), 0, shown.expires_at_ms, py::bytes()));
   return fields;
 }
 
 py::list siblings_of(Got& got) {
   if (has_entries(got)) return typed_version(got);
   py::list fields;
-  for (const ShownSibling& shown : shown_siblings(got.object(), got.wall())) {
+  for (const ShownSibling& shown : shown_siblings(got.object(), got.wall(), Stamps::distinguish)) {
     const Payload& payload = shown.sibling->payload;
+    const Label label = decode_label(payload.content_type);
     fields.append(
         py::make_tuple(py::bytes(payload.value), as_tuple(shown.sibling->dot),
                        ContextToken{shown.covers, got.scope(),
                                     encode_observation(observe_write(shown.sibling->dot))},
-                       payload.written_at.packed, py::bytes(payload.content_type), payload.write_id,
-                       payload.expires_at_ms));
+                       payload.written_at.packed, py::bytes(label.content_type), payload.write_id,
+                       payload.expires_at_ms, py::bytes(label.stamps)));
   }
   return fields;
+}
+
+/// (value, stamps, written_at, dot), if there is exactly one.
+py::object only_version(Got& got) {
+  if (has_entries(got)) return py::none();
+  const Sibling* only = only_sibling(got.object(), got.wall(), Stamps::distinguish);
+  if (only == nullptr) return py::none();
+  const Payload& payload = only->payload;
+  return py::make_tuple(py::bytes(payload.value),
+                        py::bytes(decode_label(payload.content_type).stamps),
+                        payload.written_at.packed, as_tuple(only->dot));
+}
+
+/// Of a provisional read in a session: the context that the session had for the key.
+ContextToken seen_before(Got& got) {
+  const GetReply& reply = got.reply();
+  if (reply.is_first_read) return {.scope = got.scope()};
+  return {reply.seen_before ? *reply.seen_before : got.object().context(), got.scope()};
+}
+
+bool covers(const ContextToken& token, const std::pair<std::uint64_t, std::uint64_t>& dot) {
+  return token.context.covers(Dot{static_cast<ActorId>(dot.first), dot.second});
 }
 
 /// Pairs of names: the node that holds the hint, and the owner it is for.
@@ -196,6 +220,7 @@ void bind_context(py::module_& module) {
            "Whether this context descends from `other` and covers more writes.")
       .def("concurrent", &related<&Context::concurrent>, py::arg("other"),
            "Whether neither context descends from the other.")
+      .def("_covers", &covers, py::arg("dot"))
       .def("__or__", &united, py::is_operator())
       .def(
           "__eq__",
@@ -218,6 +243,7 @@ void bind_context(py::module_& module) {
 
 void bind_results(py::module_& module) {
   bind_context(module);
+  module.attr("STAMP_BYTES_MAX") = kStampBytesMax;
   py::class_<Got>(module, "Got", py::is_final())
       .def("siblings", &siblings_of)
       .def("typed", &typed_content)
@@ -234,7 +260,9 @@ void bind_results(py::module_& module) {
              if (value == nullptr) return py::none();
              return py::bytes(*value);
            })
+      .def("only_version", &only_version)
       .def_property_readonly("context", &token_of)
+      .def_property_readonly("seen_before", &seen_before)
       .def_property_readonly("has_sessions",
                              [](Got& got) { return traits_of(got.object().kind()).has_sessions; })
       .def_property_readonly(

@@ -14,7 +14,7 @@
 
 namespace dynakv {
 
-/// 48 bits of milliseconds since 1970, then 16 bits of logical counter. For a register, the counter
+/// 48 bits of milliseconds since 1970, then 16 bits of logical counter. For a put, the counter
 /// starts at the microsecond, so that writes in sequence are in order at any two coordinators.
 struct HybridTime {
   std::uint64_t packed = 0;

@@ -7,6 +7,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/canary.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_value.h"
 
@@ -243,7 +244,11 @@ ObjectOutline::ObjectOutline(const Object& object)
     : ObjectOutline(object.kind(), object.context()) {
   for (const auto& [dot, payload, deleted] : object.siblings()) {
     add(dot, deleted, payload.expires_at_ms);
-    if (traits_of(kind).has_entries) add_entry(payload.value);
+    if (traits_of(kind).has_entries) {
+      add_entry(payload.value);
+    } else if (dynakv::has_stamps(payload.content_type)) {
+      has_stamps = true;
+    }
   }
 }
 

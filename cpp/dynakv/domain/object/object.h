@@ -26,6 +26,7 @@ namespace dynakv {
 /// One value as its writer gave it.
 struct Payload {
   Bytes value;
+  /// In a bucket with siblings, it may include stamps (field_stamps.h).
   Bytes content_type;
   HybridTime written_at;
   /// Calendar milliseconds after which the value is gone; 0 = never.
@@ -154,6 +155,8 @@ struct ObjectOutline {
   bool has_data = false;
   bool has_stubs = false;
   bool has_malformed_entry = false;
+  /// Some value has field stamps.
+  bool has_stamps = false;
   std::int32_t spare_marks = 0;
   /// If has_lifetime: no value expires earlier.
   std::int64_t first_expiry_ms = 0;
@@ -171,6 +174,8 @@ struct ObjectOutline {
   }
   /// Object::prepare_for_reader() may change the object.
   bool hides_something() const { return has_lifetime || has_stubs || has_markers(context); }
+  /// The previous release would misread the object.
+  bool needs_new_format() const { return has_stubs || has_stamps; }
   /// Follows add() for each sibling of a `crdt` object.
   void add_entry(BytesView encoded);
   bool is_absent() const { return context.empty() && dots.empty(); }

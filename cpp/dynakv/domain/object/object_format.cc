@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/domain/object/entry.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/narrow_object.h"
 #include "dynakv/domain/object/object_kinds.h"
 
@@ -270,7 +271,11 @@ Result<Object> decode_object(BytesView bytes) {
   for (std::size_t i = 0; i < count && in.ok(); ++i) {
     const SiblingView each = read_sibling(in);
     outline.add(each.dot, each.deleted, each.expires_at_ms);
-    if (traits_of(outline.kind).has_entries) outline.add_entry(each.value);
+    if (traits_of(outline.kind).has_entries) {
+      outline.add_entry(each.value);
+    } else if (has_stamps(each.content_type)) {
+      outline.has_stamps = true;
+    }
     if (last != nullptr) *last = each;
   }
   if (!in.finished() || !outline.is_well_formed()) result = malformed();
@@ -324,7 +329,10 @@ Result<ObjectHead> decode_last_sibling(BytesView bytes, SiblingView& last) {
 
 ObjectOutline SimpleObject::outline() const {
   ObjectOutline outline(SimpleObject::kKind, context);
-  if (sibling) outline.add(sibling->dot, sibling->deleted, sibling->expires_at_ms);
+  if (sibling) {
+    outline.add(sibling->dot, sibling->deleted, sibling->expires_at_ms);
+    outline.has_stamps = has_stamps(sibling->content_type);
+  }
   return outline;
 }
 

@@ -7,7 +7,7 @@
 //   dot     := actor:u64 counter:varint
 //   run     := dot more:varint            the first event, and how many follow it
 //   sibling := dot flags:u8 written_at:u64 [expires_at_ms:u64] write_id:u64
-//              content_type:string value:string
+//              label:string value:string                                    label: field_stamps.h
 //   flags   := 1 deleted | 2 expires_at_ms is there
 //   string  := length:varint byte*
 //

@@ -6,6 +6,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/object/entry.h"
+#include "dynakv/domain/object/field_stamps.h"
 
 namespace dynakv {
 namespace {
@@ -38,6 +39,7 @@ Object as_entries(const Object& object) {
   for (Sibling& sibling : values) {
     Bytes& value = sibling.payload.value;
     value = encode_entry({.kind = EntryKind::value, .type = DataType::scalar, .value = value});
+    drop_stamps(sibling.payload.content_type);
   }
   return assemble(ObjectKind::crdt, object.context(), std::move(values));
 }
@@ -59,7 +61,8 @@ Object as_siblings(const Object& object) {
 
 Object as_register(const Object& object) {
   Object latest(ObjectKind::last_write_wins);
-  for (const Sibling& sibling : object.siblings()) {
+  for (Sibling sibling : object.siblings()) {
+    drop_stamps(sibling.payload.content_type);
     Context own;
     own.add_isolated(sibling.dot);
     latest.join(assemble(ObjectKind::last_write_wins, std::move(own), {sibling}));

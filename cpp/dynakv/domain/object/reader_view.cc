@@ -3,12 +3,17 @@
 #include <algorithm>
 #include <tuple>
 
+#include "dynakv/domain/object/field_stamps.h"
+
 namespace dynakv {
 namespace {
 
-bool is_copy(const Payload& a, const Payload& b) {
-  return (a.write_id != 0 && a.write_id == b.write_id) ||
-         (a.value == b.value && a.content_type == b.content_type);
+bool is_copy(const Payload& a, const Payload& b, Stamps stamps) {
+  if (a.write_id != 0 && a.write_id == b.write_id) return true;
+  const Label one = decode_label(a.content_type);
+  const Label other = decode_label(b.content_type);
+  return a.value == b.value && one.content_type == other.content_type &&
+         (stamps == Stamps::ignored || one.stamps == other.stamps);
 }
 
 /// Of equal siblings, a reader is shown the one that expires last, since the value is visible until
@@ -26,12 +31,12 @@ bool is_visible(const Sibling& sibling, WallTime wall) {
   return !sibling.deleted && !sibling.payload.is_expired(wall);
 }
 
-std::vector<ShownSibling> shown_siblings(const Object& object, WallTime wall) {
+std::vector<ShownSibling> shown_siblings(const Object& object, WallTime wall, Stamps stamps) {
   std::vector<ShownSibling> shown;
   for (const Sibling& sibling : object.siblings()) {
     if (!is_visible(sibling, wall)) continue;
     auto at = std::find_if(shown.begin(), shown.end(), [&](const ShownSibling& other) {
-      return is_copy(other.sibling->payload, sibling.payload);
+      return is_copy(other.sibling->payload, sibling.payload, stamps);
     });
     if (at == shown.end()) at = shown.insert(shown.end(), {&sibling, {}});
     if (outlasts(sibling.payload, at->sibling->payload)) at->sibling = &sibling;
@@ -40,13 +45,13 @@ std::vector<ShownSibling> shown_siblings(const Object& object, WallTime wall) {
   return shown;
 }
 
-const Bytes* only_value(const Object& object, WallTime wall) {
+const Sibling* only_sibling(const Object& object, WallTime wall, Stamps stamps) {
   if (object.siblings().size() == 1) {
     const Sibling& only = object.siblings().front();
-    return is_visible(only, wall) ? &only.payload.value : nullptr;
+    return is_visible(only, wall) ? &only : nullptr;
   }
-  const std::vector<ShownSibling> shown = shown_siblings(object, wall);
-  return shown.size() == 1 ? &shown.front().sibling->payload.value : nullptr;
+  const std::vector<ShownSibling> shown = shown_siblings(object, wall, stamps);
+  return shown.size() == 1 ? shown.front().sibling : nullptr;
 }
 
 }  // namespace dynakv

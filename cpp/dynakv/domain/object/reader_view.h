@@ -4,6 +4,7 @@
 // siblings with equal contents, are shown once (DESIGN §4, I13).
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
 #include "dynakv/base/bytes.h"
@@ -23,10 +24,19 @@ struct ShownSibling {
   Context covers;
 };
 
-/// The values that a reader may see at `wall`; they point into `object`.
-std::vector<ShownSibling> shown_siblings(const Object& object, WallTime wall);
+/// Whether equal values count as one although their field stamps differ. A reader that merges or
+/// stores the stamps needs all of them.
+enum class Stamps : std::uint8_t { ignored, distinguish };
 
-/// The value, if a reader may see exactly one: the cheap way to what most reads want.
-const Bytes* only_value(const Object& object, WallTime wall);
+/// The values that a reader may see at `wall`; they point into `object`.
+std::vector<ShownSibling> shown_siblings(const Object& object, WallTime wall,
+                                         Stamps stamps = Stamps::ignored);
+
+/// The sibling, if a reader may see exactly one: the cheap way to what most reads want.
+const Sibling* only_sibling(const Object& object, WallTime wall, Stamps stamps);
+inline const Bytes* only_value(const Object& object, WallTime wall) {
+  const Sibling* only = only_sibling(object, wall, Stamps::ignored);
+  return only != nullptr ? &only->payload.value : nullptr;
+}
 
 }  // namespace dynakv

@@ -9,6 +9,7 @@
 #include "dynakv/adapters/openssl/openssl_digest.h"
 #include "dynakv/base/text.h"
 #include "dynakv/domain/object/context_token.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/reader_view.h"
@@ -276,7 +277,8 @@ Json content_json(const Object& object, WallTime wall) {
     const Payload& payload = shown.sibling->payload;
     Json sibling = {{"value", bytes_json(payload.value)},
                     {"ttl", ttl_json(payload.expires_at_ms, wall)}};
-    if (!payload.content_type.empty()) sibling["content_type"] = bytes_json(payload.content_type);
+    const BytesView content_type = decode_label(payload.content_type).content_type;
+    if (!content_type.empty()) sibling["content_type"] = bytes_json(content_type);
     siblings.push_back(std::move(sibling));
   }
   if (siblings.empty()) return Json::object();

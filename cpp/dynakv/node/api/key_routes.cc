@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "dynakv/base/text.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/reader_view.h"
 #include "dynakv/node/api/documents.h"
@@ -66,7 +67,7 @@ HttpAnswer content_answer(const Object& object, WallTime wall) {
     }
   } else if (const auto shown = shown_siblings(object, wall); shown.size() == 1) {
     const Payload& payload = shown.front().sibling->payload;
-    return value_answer(payload.value, payload.content_type,
+    return value_answer(payload.value, decode_label(payload.content_type).content_type,
                         payload.expires_at_ms - wall.milliseconds);
   }
   return problem_answer(problem_of_content(content_json(object, wall)));

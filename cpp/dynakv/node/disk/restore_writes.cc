@@ -6,6 +6,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/base/hash.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/reader_view.h"
@@ -28,8 +29,8 @@ bool shows_same_values(const std::vector<ShownSibling>& a, const std::vector<Sho
   const auto is_same = [](const ShownSibling& one, const ShownSibling& other) {
     const Payload& x = one.sibling->payload;
     const Payload& y = other.sibling->payload;
-    return x.expires_at_ms == y.expires_at_ms && x.content_type == y.content_type &&
-           x.value == y.value;
+    return x.expires_at_ms == y.expires_at_ms && x.value == y.value &&
+           decode_label(x.content_type).content_type == decode_label(y.content_type).content_type;
   };
   return std::is_permutation(a.begin(), a.end(), b.begin(), b.end(), is_same);
 }
@@ -59,11 +60,12 @@ Bytes encode_parts(ObjectKind kind, Context context, std::vector<Sibling> siblin
   return object ? encode_object(*object) : Bytes();
 }
 
-Object register_of(const Payload& payload, const Dot& dot) {
+Object register_of(Payload payload, const Dot& dot) {
+  drop_stamps(payload.content_type);
   Context context;
   context.add_isolated(dot);
-  auto object =
-      Object::from_parts(ObjectKind::last_write_wins, std::move(context), {{dot, payload, false}});
+  auto object = Object::from_parts(ObjectKind::last_write_wins, std::move(context),
+                                   {{dot, std::move(payload), false}});
   DYNAKV_CHECK(object.has_value());
   return std::move(object).value_or(Object());
 }
@@ -174,10 +176,11 @@ RestorePlan RestoreWrites::plan(Slot slot, const Object& saved, const Object& cu
     return plan_typed(slot, as_kind(ObjectKind::crdt, saved), as_kind(ObjectKind::crdt, current),
                       wall);
   }
-  const std::vector<ShownSibling> wanted = shown_siblings(saved, wall);
+  const std::vector<ShownSibling> wanted = shown_siblings(saved, wall, Stamps::distinguish);
   if (wanted.empty()) return {RestoreOutcome::expired, {}, 0};
   if (const auto present = shown_siblings(current, wall); !present.empty()) {
-    if (shows_same_values(wanted, present)) return {RestoreOutcome::unchanged, {}, 0};
+    if (shows_same_values(shown_siblings(saved, wall), present))
+      return {RestoreOutcome::unchanged, {}, 0};
     if (!overwrite_) return {RestoreOutcome::skipped, {}, 0};
   }
   RestorePlan plan{RestoreOutcome::restored, {}, wanted.size()};
@@ -194,7 +197,7 @@ RestorePlan RestoreWrites::plan(Slot slot, const Object& saved, const Object& cu
     std::vector<Sibling> siblings;
     Context context = current.context();
     for (std::size_t bytes = 0; next != wanted.end(); ++next) {
-      bytes += next->sibling->payload.value.size();
+      bytes += next->sibling->payload.value.size() + next->sibling->payload.content_type.size();
       if (!siblings.empty() && bytes > kMergeValueBytesMax) break;
       const Dot dot = siblings.emplace_back(next_event(slot, next->sibling->payload)).dot;
       // A later object must not cover the siblings of an earlier one.

@@ -219,11 +219,11 @@ bool Links::await_turn(Link& link, const FrameReader::Unfinished& message) {
 bool Links::await_turn_for(Link& link, const Message& message) {
   const auto* write = link.is_client ? get_if<WriteRequest>(&message.body) : nullptr;
   // A larger one has had its turn while it arrived.
-  if (write == nullptr || write->value.size() < kLargeRequestBytes ||
-      write->value.size() >= kPartBytes) {
+  if (write == nullptr || write->payload_bytes() < kLargeRequestBytes ||
+      write->payload_bytes() >= kPartBytes) {
     return false;
   }
-  return await_turn(link, {message.id, write->value.size()});
+  return await_turn(link, {message.id, write->payload_bytes()});
 }
 
 bool Links::await_turn(Link& link) {

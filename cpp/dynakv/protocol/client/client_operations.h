@@ -73,6 +73,7 @@ struct WriteOperation {
   Context context;
   std::uint64_t context_scope = 0;
   Bytes value;
+  /// See WriteRequest::content_type.
   Bytes content_type;
   Duration ttl;
   OperationOptions options;

@@ -23,6 +23,13 @@ std::uint64_t scope_of(const AnyOperation& operation) {
   return context_scope(write.bucket, write.key);
 }
 
+void note_seen_before(const SeenVersion* seen, const SeenVersion& read, GetReply& reply) {
+  reply.is_first_read = seen == nullptr;
+  if (seen != nullptr && seen->context != read.context) {
+    reply.seen_before = std::make_shared<const Context>(seen->context);
+  }
+}
+
 }  // namespace
 
 FlowId SessionGuarantees::flow_of(const AnyOperation& operation) {
@@ -127,6 +134,7 @@ Result<SessionGuarantees::ReadVerdict> SessionGuarantees::check_read(PendingOper
     return ReadVerdict::stale;
   }
   if (pending.try_confirm_absence(reply)) return ReadVerdict::unconfirmed;
+  if (get.options.is_provisional) note_seen_before(seen, *read, reply);
   if (!get.options.is_provisional) {
     if (seen == nullptr || *seen != *read) {
       memory_.set(flow, pending.scope, std::move(*read), pending.hashes.bucket_hash);

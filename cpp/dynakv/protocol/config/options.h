@@ -8,6 +8,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
 #include "dynakv/domain/membership/failure_detector.h"
+#include "dynakv/domain/object/field_stamps.h"
 
 namespace dynakv {
 
@@ -17,7 +18,6 @@ inline constexpr std::size_t kKeyBytesMax = 4096;
 inline constexpr std::size_t kStoredKeyBytesMax = kKeyBytesMax + 16;
 /// Largest value that any configuration allows, bytes.
 inline constexpr std::size_t kValueBytesHardMax = 16u << 20;
-inline constexpr std::size_t kContentTypeBytesMax = 255;
 /// Of the operation in a get, which includes its key.
 inline constexpr std::size_t kReadOperationBytesMax = 2 * kKeyBytesMax;
 

@@ -482,7 +482,7 @@ bool NodeCore::end_step() {
   p.voter.end_step();
   p.actors.end_step();
   p.operations.end_step();
-  if (p.objects.has_stored_stubs() || p.hints.has_stored_stubs()) p.identity.raise_format();
+  if (p.objects.needs_new_format() || p.hints.needs_new_format()) p.identity.raise_format();
   p.store.end_step();
   // Summaries describe the objects of their own batch, so they may be lost with them.
   const bool is_redoable =

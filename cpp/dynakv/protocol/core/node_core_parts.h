@@ -213,8 +213,8 @@ struct NodeCore::Parts {
   PastCheck& past =
       add<PastCheck>(identity, EventSources{actors, hints}, view, options.protocol.past_check);
   Rejoin& rejoin = add<Rejoin>(options, identity, view, formation);
-  Admission& admission =
-      add<Admission>(identity, view, store, health, load_limit, options.protocol.admission);
+  Admission& admission = add<Admission>(Admission::Needs{identity, view, store, health, releases,
+                                                         load_limit, options.protocol.admission});
   GetCoordinator& gets = add<GetCoordinator>(GetCoordinator::Needs{
       .identity = identity,
       .peers = view,

@@ -24,7 +24,8 @@ class MemberReleases {
   void review() {
     if (!version_) {
       const auto record = store_.get(Space::node_state, kReleasesKey).value_or(std::nullopt);
-      version_ = record && record->size() == 1 ? record->front() : kWireVersionOldest;
+      stored_ = record && record->size() == 1 ? record->front() : kWireVersionOldest;
+      version_ = !record && identity_.is_new() ? kUnknown : stored_;
     }
     if (!view_.has_layout()) return;
     const auto is_up = [this](const Member& member) {
@@ -36,17 +37,26 @@ class MemberReleases {
     } else if (std::ranges::all_of(view_.layout().members, is_up)) {
       version = kWireVersion;
     }
-    if (std::exchange(version_, version) == version) return;
+    version_ = version;
+    if (std::exchange(stored_, version) == version) return;
     store_.put(Space::node_state, kReleasesKey, Bytes(1, static_cast<char>(version)));
   }
 
   bool all_have(std::uint8_t wire_version) const { return version_ >= wire_version; }
+  /// False on a node that has never run beside an older one, even if it has not met every member.
+  bool any_may_lack(std::uint8_t wire_version) const {
+    return version_ != kUnknown && !all_have(wire_version);
+  }
 
  private:
+  /// This release created the directory, and the node has met neither all members nor an older one.
+  static constexpr std::uint8_t kUnknown = 0;
+
   const Identity& identity_;
   const ClusterView& view_;
   Store& store_;
   std::optional<std::uint8_t> version_;
+  std::uint8_t stored_ = kWireVersionOldest;
 };
 
 }  // namespace dynakv

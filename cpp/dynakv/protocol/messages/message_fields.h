@@ -12,9 +12,11 @@
 #include <array>
 #include <cstddef>
 #include <utility>
+#include <vector>
 
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/layout/layout.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/protocol/config/options.h"
@@ -64,6 +66,37 @@ void serialize_time(Archive& ar, std::int64_t& time_ms) {
 template <class Archive>
 void serialize_premise(Archive& ar, Bytes& premise) {
   if (has_version(ar, kPremiseSince)) ar(bounded(premise, kClientMessageBytesMax));
+}
+
+/// Whether the message is being written for a side that would misread field stamps.
+template <class Archive>
+bool hides_stamps(const Archive& ar) {
+  if constexpr (requires { Archive::is_saving::value; }) {
+    return Archive::is_saving::value && !has_version(ar, kStampsSince);
+  } else {
+    return false;
+  }
+}
+
+/// An object for a client. Between nodes, equal objects must keep equal bytes.
+template <class Archive>
+void serialize_shown(Archive& ar, Bytes& object) {
+  if (hides_stamps(ar)) [[unlikely]] {
+    Bytes plain = without_stamps(object);
+    ar(bounded(plain, kMessageBytesMax));
+  } else {
+    ar(bounded(object, kMessageBytesMax));
+  }
+}
+
+template <class Archive>
+void serialize_label(Archive& ar, Bytes& label) {
+  if (hides_stamps(ar)) [[unlikely]] {
+    Bytes content_type(decode_label(label).content_type);
+    ar(bounded(content_type, kContentTypeBytesMax));
+  } else {
+    ar(bounded(label, kLabelBytesMax));
+  }
 }
 
 using WireCounter = std::pair<Bytes, std::uint64_t>;
@@ -142,8 +175,8 @@ void serialize(Archive& ar, GetRequest& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, GetReply& v) {
-  ar(bounded(v.object, kMessageBytesMax), v.answered, v.fallbacks, v.all_answered, v.is_strict,
-     v.forgotten, v.explain, v.is_result);
+  serialize_shown(ar, v.object);
+  ar(v.answered, v.fallbacks, v.all_answered, v.is_strict, v.forgotten, v.explain, v.is_result);
   serialize_time(ar, v.time_ms);
 }
 template <class Archive>
@@ -183,8 +216,9 @@ void serialize(Archive& ar, StoredAttempt& v) {
 template <class Archive>
 void serialize(Archive& ar, WriteRequest& v) {
   ar(v.head, v.kind, v.precondition, v.w, v.context, v.context_scope,
-     bounded(v.value, kValueBytesHardMax), bounded(v.content_type, kContentTypeBytesMax), v.ttl,
-     v.write_id, v.expires_at_ms, v.has_deadline);
+     bounded(v.value, kValueBytesHardMax));
+  serialize_label(ar, v.content_type);
+  ar(v.ttl, v.write_id, v.expires_at_ms, v.has_deadline);
   if (v.has_deadline) ar(v.deadline, v.is_failover, bounded(v.observation, kObservationBytesMax));
   if (v.kind == WriteKind::execute) ar(v.dependence);
   ar(packed_flags(v.is_strong, v.runs_scripts, v.is_numbered), v.order);
@@ -223,8 +257,9 @@ void serialize(Archive& ar, WriteReply& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ErrorReply& v) {
-  ar(v.error, v.in_doubt, v.required, v.received, v.acked, v.node_errors,
-     bounded(v.object, kMessageBytesMax), v.alive, v.explain, v.is_decided);
+  ar(v.error, v.in_doubt, v.required, v.received, v.acked, v.node_errors);
+  serialize_shown(ar, v.object);
+  ar(v.alive, v.explain, v.is_decided);
   serialize_time(ar, v.time_ms);
   if (has_version(ar, kPremiseSince)) ar(v.losing_dot);
 }
@@ -385,8 +420,16 @@ void serialize(Archive& ar, ItemRangeRequest& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, ItemRangeReply& v) {
-  ar(bounded(v.keyspace, kKeyspaceBytesMax), bounded(v.collection, kKeyBytesMax), v.items,
-     bounded(v.next, kSortKeyBoundBytesMax), v.answered, v.all_answered, v.explain);
+  ar(bounded(v.keyspace, kKeyspaceBytesMax), bounded(v.collection, kKeyBytesMax));
+  if (hides_stamps(ar)) {
+    std::vector<EncodedItem> items;
+    items.reserve(v.items.size());
+    for (const auto& [key, object] : v.items) items.push_back({key, without_stamps(object)});
+    ar(items);
+  } else {
+    ar(v.items);
+  }
+  ar(bounded(v.next, kSortKeyBoundBytesMax), v.answered, v.all_answered, v.explain);
   serialize_time(ar, v.time_ms);
 }
 template <class Archive>
@@ -559,7 +602,7 @@ void serialize(Archive& ar, BackupReply& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, StoredObject& v) {
-  ar(bounded(v.encoded, kMessageBytesMax));
+  serialize_shown(ar, v.encoded);
 }
 template <class Archive>
 void serialize(Archive& ar, KeyHolding& v) {

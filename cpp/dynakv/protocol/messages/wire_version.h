@@ -20,6 +20,8 @@ inline constexpr std::uint8_t kClusterTimeSince = 14;
 inline constexpr std::uint8_t kStubsSince = 14;
 /// Owners report the rivals of a conditional write (domain/object/premise.h).
 inline constexpr std::uint8_t kPremiseSince = 14;
+/// Values may have field stamps (domain/object/field_stamps.h).
+inline constexpr std::uint8_t kStampsSince = 14;
 /// A former owner asks for pages of objects.
 inline constexpr std::uint8_t kHeldObjectsSince = 14;
 

@@ -189,7 +189,7 @@ void HintTable::note_expiries(Now now, BytesView encoded) {
   if (encoded.empty()) return;
   const auto outline = decode_outline(encoded);
   if (!outline) return;
-  has_stored_stubs_ = has_stored_stubs_ || outline->has_stubs;
+  needs_new_format_ = needs_new_format_ || outline->needs_new_format();
   if (!outline->has_lifetime) return;
   const Object object = decode_object(encoded).value();
   const std::vector<std::int64_t> times = freeing_times(object, {});

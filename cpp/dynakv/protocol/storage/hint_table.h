@@ -136,8 +136,8 @@ class HintTable {
   std::uint64_t total_count() const;
   std::uint64_t total_bytes() const { return bytes_; }
   HintExpiries& expiries() { return expiries_; }
-  /// In this run.
-  bool has_stored_stubs() const { return has_stored_stubs_; }
+  /// See ObjectOutline::needs_new_format(); in this run.
+  bool needs_new_format() const { return needs_new_format_; }
   std::uint64_t refused_count() const { return refused_count_; }
   /// Found by load().
   std::uint64_t malformed_count() const { return malformed_count_; }
@@ -158,7 +158,7 @@ class HintTable {
   std::map<NodeId, HintTotals> totals_;
   std::uint64_t bytes_ = 0;
   HintExpiries expiries_;
-  bool has_stored_stubs_ = false;
+  bool needs_new_format_ = false;
   std::uint64_t refused_count_ = 0;
   std::uint64_t malformed_count_ = 0;
 };

@@ -347,7 +347,7 @@ void ObjectTable::save(Place& place, const NewObject& object) {
   const BytesView encoded = object.encoded;
   const bool is_reported = save_observer_ && !is_mere_barrier(place, object.outline);
   tombstones_.note(key.slot(), place.store_key, object.outline);
-  has_stored_stubs_ = has_stored_stubs_ || object.outline.has_stubs;
+  needs_new_format_ = needs_new_format_ || object.outline.needs_new_format();
   count_change(place, encoded);
   const Hash128 digest = note_change(place, encoded);
   store_.put(Space::objects, place.store_key, encoded);

@@ -123,8 +123,8 @@ class ObjectTable {
 
   /// A merge that meets a stub makes stubs by this rule.
   void set_stub_rule(const FreeingRule& rule) { stub_rule_ = rule; }
-  /// In this run.
-  bool has_stored_stubs() const { return has_stored_stubs_; }
+  /// See ObjectOutline::needs_new_format(); in this run.
+  bool needs_new_format() const { return needs_new_format_; }
 
   /// Whether the disk has space for merging this object (space_rule.h). Errors: disk_full.
   Status check_space(const KeyRef& key, ObjectKind kind, BytesView encoded);
@@ -255,7 +255,7 @@ class ObjectTable {
   Hash128 last_digest_;
   ObjectShape last_shape_;
   FreeingRule stub_rule_;
-  bool has_stored_stubs_ = false;
+  bool needs_new_format_ = false;
   std::uint64_t hit_count_ = 0;
   std::uint64_t miss_count_ = 0;
 };

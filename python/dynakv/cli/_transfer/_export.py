@@ -28,6 +28,7 @@ from dynakv._common.reading import counted
 from dynakv._import.records import bucket_kind
 from dynakv._import.targets import has_keys
 from dynakv._import.typed_json import CONTENT_TYPES, elements_json, is_typed, typed_json
+from dynakv._values import stamps
 from dynakv.cli._shared._connecting import connect
 from dynakv.cli._shared._encodings import bytes_as_data, context_token, expiry_as_data
 from dynakv.cli._shared._errors import reports_errors
@@ -60,6 +61,7 @@ def _content_type_field(content_type: str) -> dict[str, str]:
 
 
 def _lines_of(bucket: _Line, found: dynakv.GetResult[bytes], *, is_item: bool) -> Iterator[_Line]:
+    has_stamps = any(sibling._has_stamps for sibling in found.siblings)
     for sibling in found.siblings:
         data = bucket | _key_fields(found.key, is_item=is_item)
         if content_type := CONTENT_TYPES.get(found.type or ""):
@@ -72,7 +74,13 @@ def _lines_of(bucket: _Line, found: dynakv.GetResult[bytes], *, is_item: bool) -
             data["written_at"] = sibling.written_at.isoformat()
         data |= expiry_as_data(sibling)
         data["context"] = context_token(found.context)
-        yield data
+        if not has_stamps:
+            yield data
+            continue
+        # An import gives a value a new write time, which must not stand in for its stamps.
+        for _, encoded, written_at, *_ in sibling._versions:
+            kept = encoded or stamps.encode(stamps.Stamps(written_at, {}), {})
+            yield data | {"field_stamps_base64": base64.b64encode(kept).decode()}
 
 
 def _line_of_part(bucket: _Line, key: bytes, part: Part) -> _Line:

@@ -41,7 +41,7 @@ TEST(Rights, EachMessageOfAClientNeedsItsOwn) {
     ASSERT_TRUE(kNeeded.contains(row.name)) << row.name << " needs a right, and a line here";
     Message message = sampler.message(type);
     if (auto* status = get_if<StatusRequest>(&message.body)) *status = {.bucket = "b"};
-    if (auto* write = get_if<WriteRequest>(&message.body)) write->kind = WriteKind::put;
+    if (auto* write = get_if<WriteRequest>(&message.body)) *write = {.head = write->head};
     const auto right = right_for(message.body).right;
     EXPECT_EQ(right ? right_name(*right) : "", kNeeded.at(row.name)) << row.name;
   }

@@ -1,6 +1,7 @@
 // A client's write.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "dynakv/base/bytes.h"
@@ -25,6 +26,7 @@ struct WriteRequest {
   std::uint64_t context_scope = 0;
   /// To merge: encode_object(). To operate: encode_operation(). To execute: the operation.
   Bytes value;
+  /// It may include field stamps, as Payload::content_type does.
   Bytes content_type;
   /// Lifetime of the value; zero = for ever.
   Duration ttl;
@@ -63,6 +65,8 @@ struct WriteRequest {
   /// Of a retry: what a WriteNotice has said about the attempt before it, if any came.
   StoredAttempt previous;
 
+  /// What a put stores.
+  std::size_t payload_bytes() const { return value.size() + content_type.size(); }
   bool is_retry() const { return attempt_number(write_id) != 0 && is_numbered; }
 };
 

@@ -4,6 +4,7 @@
 
 #include "dynakv/domain/bucket/bucket.h"
 #include "dynakv/domain/object/context_token.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/strong/partition_name.h"
@@ -33,6 +34,17 @@ bool stays_in_datacenter(const WriteRequest& write, const BucketProperties& buck
          r_of(write, bucket) == QuorumSize::local_majority();
 }
 
+Status validate_label(BytesView encoded) {
+  const Label label = decode_label(encoded);
+  if (label.content_type.size() > kContentTypeBytesMax) {
+    return fail(ErrorCode::invalid_argument, "a content type must have at most 255 bytes");
+  }
+  if (label.stamps.size() > kStampBytesMax) {
+    return fail(ErrorCode::value_too_large, "the field stamps of a value may take at most 512 KiB");
+  }
+  return {};
+}
+
 }  // namespace
 
 Status validate_write(const WriteRequest& request, const KeyRef& key,
@@ -52,7 +64,7 @@ Status validate_write(const WriteRequest& request, const KeyRef& key,
                     " are allowed; split it, or raise value_bytes_max (hard limit 16 MiB)");
   }
   if (request.content_type.size() > kContentTypeBytesMax) {
-    return fail(ErrorCode::invalid_argument, "a content type must have at most 255 bytes");
+    if (Status valid = validate_label(request.content_type); !valid) return valid;
   }
   if (request.ttl < Duration{}) {
     return fail(ErrorCode::invalid_argument,
@@ -92,7 +104,7 @@ std::optional<Admitted> Admission::admit(const NodeId& from, Message& message,
 
 Status Admission::decide(const NodeId& from, Message& message, const InFlight& in_flight,
                          std::optional<Admitted>& admitted) {
-  const auto* write = get_if<WriteRequest>(&message.body);
+  auto* write = get_if<WriteRequest>(&message.body);
   RequestHead& head = *data_head_of(message.body);
   const WriteKind kind = write != nullptr ? write->kind : WriteKind::put;
   if (Status valid = validate_target(kind, head.bucket, head.key); !valid) return valid;
@@ -101,8 +113,11 @@ Status Admission::decide(const NodeId& from, Message& message, const InFlight& i
     if (Status valid = validate_write(*write, key, options_); !valid) return valid;
   }
   const LoadLimit::Demand demand{
-      {from, message.id}, head.bucket, 1, write != nullptr ? write->value.size() : 0};
+      {from, message.id}, head.bucket, 1, write != nullptr ? write->payload_bytes() : 0};
   if (Status good = check_head(head, demand, in_flight); !good) return good;
+  if (write != nullptr && has_stamps(write->content_type) && !stores_stamps(head.bucket)) {
+    drop_stamps(write->content_type);
+  }
   if (const BucketProperties* bucket = view_.strong_properties_of(head.bucket)) {
     return route_strong(in_flight.at, head, write, *bucket, admitted);
   }
@@ -138,6 +153,11 @@ Status Admission::decide(const NodeId& from, Message& message, const InFlight& i
     ++(get->is_direct && route.owners.front() != identity_.id() ? replica_get_count_ : get_count_);
   }
   return {};
+}
+
+bool Admission::stores_stamps(BytesView keyspace) const {
+  return view_.layout().properties_of(keyspace).kind == ObjectKind::siblings &&
+         !releases_.any_may_lack(kStampsSince);
 }
 
 void Admission::seek_first_owner(const WriteRequest& write, WriteOrder order, Route& route) const {

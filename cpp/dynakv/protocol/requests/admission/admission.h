@@ -15,6 +15,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/membership/member_releases.h"
 #include "dynakv/protocol/membership/node_health.h"
 #include "dynakv/protocol/messages/client/get_request.h"
 #include "dynakv/protocol/messages/client/write_kind.h"
@@ -48,14 +49,24 @@ struct Admitted {
 
 class Admission final : public Machine {
  public:
-  Admission(const Identity& identity, const ClusterView& view, const Store& store,
-            const NodeHealth& health, LoadLimit& load, const AdmissionOptions& options)
-      : identity_(identity),
-        view_(view),
-        store_(store),
-        health_(health),
-        options_(options),
-        load_(load) {}
+  struct Needs {
+    const Identity& identity;
+    const ClusterView& view;
+    const Store& store;
+    const NodeHealth& health;
+    const MemberReleases& releases;
+    LoadLimit& load;
+    const AdmissionOptions& options;
+  };
+
+  explicit Admission(const Needs& needs)
+      : identity_(needs.identity),
+        view_(needs.view),
+        store_(needs.store),
+        health_(needs.health),
+        releases_(needs.releases),
+        options_(needs.options),
+        load_(needs.load) {}
 
   /// The request came before. Then there is nothing to be done, and nothing to be said.
   bool is_repeated(const NodeId& from, RequestId id);
@@ -89,6 +100,8 @@ class Admission final : public Machine {
   Status decide(const NodeId& from, Message& message, const InFlight& in_flight,
                 std::optional<Admitted>& admitted);
   Result<Verdict> judge(const RequestHead& head, const Route& route, const WriteRequest* write);
+  /// Otherwise a value is stored without its field stamps.
+  bool stores_stamps(BytesView keyspace) const;
   /// Passes a write to the owner that its order names: in this datacenter, or in the whole cluster
   /// if it has a condition.
   void seek_first_owner(const WriteRequest& write, WriteOrder order, Route& route) const;
@@ -109,6 +122,7 @@ class Admission final : public Machine {
   const ClusterView& view_;
   const Store& store_;
   const NodeHealth& health_;
+  const MemberReleases& releases_;
   const AdmissionOptions& options_;
   RepeatFilter repeats_;
   LoadLimit& load_;

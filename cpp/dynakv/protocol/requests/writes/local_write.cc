@@ -40,7 +40,7 @@ Status LocalWrite::check_space(const Input& input, bool is_adding) const {
   }
   if (!is_adding || !input.are_owners_full) {
     return dynakv::check_space(needs_->objects.store(), is_adding,
-                               is_adding ? input.request.value.size() : 0);
+                               is_adding ? input.request.payload_bytes() : 0);
   }
   return fail(ErrorCode::disk_full,
               "too many owners of the key have nearly full disks; nothing was stored; delete data "

@@ -94,7 +94,7 @@ void WriteCoordinator::handle_request(Now now, RoutedRequest&& routed, Outbox& o
 void WriteCoordinator::continue_after_read(Now now, Flights::iterator at, Outbox& out) {
   Flight& flight = at->second;
   const WriteRequest& request = flight.write.request;
-  in_flight_.set_bytes(flight, request.value.size() + request.observation.size() +
+  in_flight_.set_bytes(flight, request.payload_bytes() + request.observation.size() +
                                    flight.reading->answers().bytes());
   switch (flight.reading->state()) {
     case QuorumState::waiting:

@@ -6,6 +6,7 @@
 
 #include "dynakv/base/check.h"
 #include "dynakv/domain/canary.h"
+#include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/observation.h"
 #include "dynakv/domain/object/reader_view.h"
@@ -57,8 +58,10 @@ HybridTime stamp_for(Now now, const Object& object) {
       return std::max(own,
                       stamp_after(now.own_wall(), object.siblings().front().payload.written_at));
   }
-  return HybridTime::from_wall(now.wall);
+  return HybridTime::from_wall(now.wall, now.microseconds);
 }
+
+std::size_t stamp_bytes(BytesView label) { return decode_label(label).stamps.size(); }
 
 /// Zero: never.
 std::int64_t expiry_of(const WriteRequest& request, WallTime wall) {
@@ -86,7 +89,7 @@ void replace_all(Now now, const WriteRequest& request, const Dot& dot, SimpleObj
   DYNAKV_CHECK(object.context.highest_counter_of(dot.actor) < dot.counter);
   object.context.advance(dot);
   object.sibling = {.dot = dot,
-                    .written_at = HybridTime::from_wall(now.wall),
+                    .written_at = HybridTime::from_wall(now.wall, now.microseconds),
                     .expires_at_ms = expiry_of(request, now.wall),
                     .write_id = request.write_id,
                     .content_type = request.content_type,
@@ -131,7 +134,7 @@ Status EventMaker::check_siblings(const WriteEvent& event, const Object& object)
   for (const Sibling& sibling : object.siblings()) {
     if (event.seen.covers(sibling.dot)) continue;
     ++surviving;
-    surviving_bytes += sibling.payload.value.size();
+    surviving_bytes += sibling.payload.value.size() + stamp_bytes(sibling.payload.content_type);
   }
   const std::size_t replaced = object.siblings().size() - surviving;
   sometimes(Sometimes::blind_put_made_sibling, event.seen.empty() && surviving > 0);
@@ -146,7 +149,8 @@ Status EventMaker::check_siblings(const WriteEvent& event, const Object& object)
                     "with the context");
   }
   if (surviving_bytes > 0 &&
-      surviving_bytes + event.request.value.size() > options_.object_bytes_max) {
+      surviving_bytes + event.request.value.size() + stamp_bytes(event.request.content_type) >
+          options_.object_bytes_max) {
     return fail(ErrorCode::too_many_siblings,
                 "this write and the siblings that it has not seen together exceed the object size "
                 "limit; read the key, reconcile, and put with the context");
