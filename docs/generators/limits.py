@@ -333,7 +333,7 @@ INTERNAL = frozenset(
     kEarlyMessageBytesMax kEarlyMessageCountMax kFetchCountMax kFetchTogetherMax
     kFirstFrameBodyBytesMax kFrameBodyBytesMax kFrameBytesMax kHelloPaddingBytesMax kIncarnationMax
     kFirstClusterBytesMax kLeafBitsMax kListBytesMax kMessagesAheadMax kMultiGetMax kMultiPutMax
-    kObservationBytesMax kObservedDotsMax kPeerRunCountMax kPlaceBytesMax
+    kLabelBytesMax kObservationBytesMax kObservedDotsMax kPeerRunCountMax kPlaceBytesMax
     kQuorumGroupsMax kReapKeyCountMax kRedialPauseMax kRunCountMax kSlotsAheadMax
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax

@@ -181,7 +181,7 @@ def merge_counters(siblings: Sequence[Sibling[Mapping[K, int]]]) -> dict[K, int]
 
 def by_field(
     resolvers: Mapping[str, Resolver[Any]], *, others: Resolver[Any] = lww
-) -> Resolver[Any]:
+) -> Callable[[Sequence[Sibling[V]]], V]:
     """Return a resolver that merges records field by field.
 
     A record is a dict, a dataclass, a pydantic model or a msgspec struct. In a bucket with

@@ -152,7 +152,8 @@ class Attempt(Generic[V]):
     def _buffer(self, key: bytes, raw: bytes, expiry: Expiry) -> None:
         content_type = name_bytes(self._keys._codec.content_type)
         ttl_ms = math.ceil(expiry.ttl * 1000)
-        self._writes[key] = Write(key, False, raw, content_type, ttl_ms, expiry.at_ms)  # noqa: FBT003
+        stored = raw, content_type, ttl_ms, expiry.at_ms
+        self._writes[key] = Write(key, False, *stored)  # noqa: FBT003
 
     def _fetch(self, keys: Iterable[bytes]) -> Waits[None]:
         unread = [key for key in keys if key not in self._writes and key not in self._found]

@@ -62,7 +62,9 @@ def test_puts_from_new_sessions_warn_long_before_they_fail(kv, key):
     with pytest.raises(dynakv.TooManySiblings, match="100 siblings") as caught:
         kv.session().put(key, b"same")
     for message in (str(told[0].message), str(caught.value)):
-        assert all(remedy in message for remedy in ("update()", "overwrite=True", "session", "lww"))
+        assert all(
+            remedy in message for remedy in ("update()", "overwrite=True", "session", "crdt")
+        )
     kv.session().put(key, b"new", overwrite=True)
     assert kv.get(key).values == [b"new"]
 

@@ -69,6 +69,12 @@ def put_if_absent(bucket, key, **options):
     return bucket.put(key + "?", b"", if_absent=True, **options)
 
 
+def patch(bucket, key, **options):
+    records = bucket.with_options()
+    records._become(bucket, dynakv.json_codec)
+    return records.patch(key, {"new": 1}, **options)
+
+
 def typed_read(kind, method, *arguments):
     return lambda b, k, **o: getattr(getattr(b, kind)(f"{k} {kind}"), method)(*arguments, **o)
 
@@ -93,6 +99,8 @@ OPERATIONS = {
     ),
     "update": ("plain", "rw", lambda b, k, **o: b.update(k, lambda _: b"new", **o)),
     "update lww": ("lww", "rws", lambda b, k, **o: b.update(k, lambda _: b"new", **o)),
+    "patch": ("plain", "rw", patch),
+    "touch": ("crdt", "rws", lambda b, k, **o: b.touch(k, 600, **o)),
     "delete": ("plain lww crdt", "rwse", lambda b, k, **o: b.delete(k, **o)),
     "delete_many": ("plain", "rwse", lambda b, k, **o: b.delete_many([k], **o)),
     "scan": ("plain lww", "re", lambda b, k, **o: b.scan(k, **o)),
@@ -124,7 +132,7 @@ CASES = [(name, bucket) for name, each in OPERATIONS.items() for bucket in each[
 def new_key(writer, name):
     """Return a key that has a value, items and, in a crdt bucket, a key of each type beside it."""
     key, bucket = f"k{next(_numbers)}.", writer.bucket(name, w="local_quorum")
-    bucket.put(key, b"old")
+    bucket.put(key, b"{}")
     if name != "lww":
         bucket.collection(key).put("item", b"old")
     if name == "crdt":

@@ -208,6 +208,7 @@ SIMULATED_TESTS = {
     "test_sim_neighbours.py",
     "test_pytest_plugin_async.py",
     "test_recipes.py",
+    "test_transaction_updates.py",
     "test_watch_outages.py",
     "test_foreign_wheel.py",
 }
