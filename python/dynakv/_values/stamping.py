@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 from decimal import Decimal
-from functools import cache, partial
+from functools import cached_property, partial
 from typing import Any, NamedTuple
 
 from dynakv import _core
@@ -87,13 +88,13 @@ class Stamper:
         ]
         versions, befores = [each for each, _ in olds], [each for _, each in olds]
 
-        load = cache(partial(self._codec.load, raw, key))
+        load = partial(self._codec.load, raw, key)
         new = self._record(load, raw if is_plain else None)
         if new is None:
             return raw, b""
-        changes = _Changes(stamp, missed, cache(lambda: defaults_in(self._codec, load())))
+        changes = _Changes(stamp, missed, lambda: defaults_in(self._codec, load()))
         if base.versions == NOTHING_FOUND:
-            return raw, self._encoded(key, raw, changes.created(NONE, changes.defaults()), {})
+            return raw, self._encoded(key, raw, changes.created(NONE, changes.defaults), {})
         old = self._record(lambda: self._as_read(key, versions)) if versions else None
         if old is None:
             return raw, stamps.encode(Stamps(stamp, {}), {})
@@ -145,12 +146,17 @@ class Stamper:
         )
 
 
-class _Changes(NamedTuple):
+@dataclass
+class _Changes:
     """Turns the differences of one write into stamps."""
 
     stamp: int
     missed: set[int]
-    defaults: Callable[[], Defaults]
+    find_defaults: Callable[[], Defaults]
+
+    @cached_property
+    def defaults(self) -> Defaults:
+        return self.find_defaults()
 
     def applied(
         self, before: Stamps, old: _Document, new: _Document, path: tuple[str, ...] = ()
@@ -169,7 +175,7 @@ class _Changes(NamedTuple):
             elif name in new and _is_same(was, part):
                 fields[name] = max(its.latest, 0)
             elif is_record:
-                defaults = self.defaults()
+                defaults = self.defaults
                 for step in (*path, name):
                     defaults = defaults.inner.get(step) or Defaults({})
                 fields[name] = self.created(its.latest, defaults)

@@ -91,10 +91,10 @@ def test_an_unfinished_backup_needs_partial(filled, new_cluster, tmp_path, inter
 def test_a_newer_format_is_refused_and_never_pruned(filled, tmp_path):
     for each in ("future", "present"):
         filled.admin.backup_to(tmp_path, each)
-    replace(tmp_path / "future" / M, '"version": 1', '"version": 4')
+    replace(tmp_path / "future" / M, '"version": 1', '"version": 5')
     store = dynakv.BackupStore(tmp_path)
     assert [each.state for each in store.list()] == ["unsupported", "complete"]
-    with pytest.raises(dynakv.VersionMismatch, match="format 4"):
+    with pytest.raises(dynakv.VersionMismatch, match="format 5"):
         filled.admin.restore(store, name="future", partial=True)
     assert store.prune(keep=1) == []
 
