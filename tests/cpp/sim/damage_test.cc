@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "dynakv/protocol/messages/repair/handover_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/cluster/simulation.h"
 
@@ -69,6 +70,17 @@ TEST_F(Damage, I20IsFoundByReadsAndMended) {
   simulation_.run_for(seconds(10));
   EXPECT_FALSE(simulation_.node(1).disk().has_damage());
   EXPECT_EQ(store(0).written(Space::objects), store(1).written(Space::objects));
+}
+
+TEST_F(Damage, I20IsFoundByAFormerOwnersQuestionAndMended) {
+  damage(0);
+  HandoverRequest request{.layout = simulation_.node(0).core().stamp()};
+  for (const auto& [key, object] : store(0).written(Space::objects)) {
+    request.objects.push_back({.store_key = key});
+  }
+  simulation_.node(0).deliver(simulation_.node(1).id(), {RequestId{}, std::move(request)});
+  simulation_.run_for(seconds(30));
+  EXPECT_FALSE(simulation_.node(0).disk().has_damage());
 }
 
 // The other one asks for some slots, and what is read for that goes over others (seed 2600027).

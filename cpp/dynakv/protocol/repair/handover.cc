@@ -201,9 +201,11 @@ bool Handover::find_foreign() {
 void Handover::turn_page(Now now, Outbox& out) {
   if (pages_.is_waiting() && now.steady - pages_.asked_at() < options_.patience) return;
   for (const ObjectVersion& held : pages_.take_held()) {
-    const auto own = store_.get(Space::objects, held.store_key).value_or(std::nullopt);
-    if (!own || digest_of_object(*own) != held.digest) continue;
     const ObjectKeyParts parts = parse_object_key(held.store_key).value();
+    auto stored = store_.get(Space::objects, held.store_key);
+    if (!stored && stored.error().code == ErrorCode::corruption) objects_.note_damage(parts.slot);
+    const std::optional<Bytes> own = std::move(stored).value_or(std::nullopt);
+    if (!own || digest_of_object(*own) != held.digest) continue;
     // The actor vouches for every event that it ever made in the slot.
     actors_.retire(parts.slot);
     objects_.erase({parts.bucket, parts.key}, *own);
@@ -307,7 +309,7 @@ void Handover::send_copy(const NodeId& to, Transfers::value_type& transfer, Outb
 void Handover::handle_message(Now, const Origin& from, const HandoverRequest& request,
                               Outbox& out) {
   // The asker counts only owners, and both have the same layout.
-  HandoverReply reply{find_held(store_, request.objects)};
+  HandoverReply reply{find_held(store_, objects_, request.objects)};
   for (std::size_t i = 0; i < request.copies.size(); ++i) {
     const SlotCopies& copies = request.copies[i];
     if (copies.slot >= kSlotCount || i > std::numeric_limits<std::uint16_t>::max()) break;

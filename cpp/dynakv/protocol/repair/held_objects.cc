@@ -44,7 +44,8 @@ ReadAhead reads_for_held(const std::vector<ObjectVersion>& asked) {
   return reads_of_ranges(ranges_around(asked), kHeldObjectsScan);
 }
 
-std::vector<std::uint16_t> find_held(Scanner& store, const std::vector<ObjectVersion>& asked) {
+std::vector<std::uint16_t> find_held(Scanner& store, ObjectTable& objects,
+                                     const std::vector<ObjectVersion>& asked) {
   std::vector<std::uint16_t> held;
   const std::size_t count =
       std::min<std::size_t>(asked.size(), std::numeric_limits<std::uint16_t>::max());
@@ -53,7 +54,12 @@ std::vector<std::uint16_t> find_held(Scanner& store, const std::vector<ObjectVer
   for (auto& [first, last] : ranges_around(asked)) {
     for (bool has_more = true; has_more && !left.is_reached();) {
       const auto records = store.scan(Space::objects, first, last, left);
-      if (!records) return held;
+      if (!records) {
+        if (records.error().code != ErrorCode::corruption) return held;
+        const std::uint32_t slot = slot_of_place(first);
+        if (slot < kSlotCount) objects.note_damage(static_cast<Slot>(slot));
+        break;
+      }
       for (const auto& record : *records) {
         left.take(record);
         while (next < count && asked[next].store_key < record.first) ++next;

@@ -17,6 +17,7 @@
 #include "dynakv/protocol/messages/repair/handover_messages.h"
 #include "dynakv/protocol/messages/request_id.h"
 #include "dynakv/protocol/routing/cluster_view.h"
+#include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/store.h"
 
 namespace dynakv {
@@ -24,8 +25,9 @@ namespace dynakv {
 /// The scans that find_held() makes.
 ReadAhead reads_for_held(const std::vector<ObjectVersion>& asked);
 /// The indices of the objects that the store holds, or has replaced. It reads a bounded number of
-/// records, and omits what lies beyond them.
-std::vector<std::uint16_t> find_held(Scanner& store, const std::vector<ObjectVersion>& asked);
+/// records, and omits what lies beyond them. `objects` learns of the slots that are corrupt.
+std::vector<std::uint16_t> find_held(Scanner& store, ObjectTable& objects,
+                                     const std::vector<ObjectVersion>& asked);
 
 class HeldObjects {
  public:
