@@ -64,6 +64,8 @@ struct Arguments {
   bool collections = false;
   /// Every plan has Redis and HTTP clients.
   bool frontends = false;
+  /// Every plan has feeds, and every other seed runs a schedule of feeds.
+  bool feeds = false;
   /// See strong_plan_limits().
   bool strong = false;
   /// Tells ./dev which build to run.
@@ -88,6 +90,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
                                                  {"--clears", &arguments.clears},
                                                  {"--collections", &arguments.collections},
                                                  {"--frontends", &arguments.frontends},
+                                                 {"--feeds", &arguments.feeds},
                                                  {"--strong", &arguments.strong},
                                                  {"--small-ring", &arguments.small_ring},
                                                  {"--small-disks", &arguments.small_disks}};
@@ -113,7 +116,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       "usage: dynakv_sim_run [--first S] [--seeds N] [--jobs N] [--repeat-every N]\n"
       "                      [--points] [--verbose] [--trace] [--shrink] [--[no-]rocksdb]\n"
       "                      [--fixed-members] [--clears] [--collections] [--frontends]\n"
-      "                      [--small-disks] [--strong] [--small-ring [--inject NAME]]\n"
+      "                      [--feeds] [--small-disks] [--strong] [--small-ring [--inject NAME]]\n"
       "       dynakv_sim_run --nodes N [--first S]\n");
   return false;
 }
@@ -125,6 +128,7 @@ struct SeedRun {
 
 constexpr std::uint64_t kSickNodeEvery = 4;
 constexpr std::uint64_t kThinLinkEvery = 16;
+constexpr std::uint64_t kFeedScheduleEvery = 10;
 
 /// Successive seeds of one remainder take the scenarios in turn.
 void run_scenario(std::uint64_t seed, RunResult& result) {
@@ -144,7 +148,7 @@ void run_scenario(std::uint64_t seed, RunResult& result) {
 }
 
 SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
-  PlanLimits limits{.watchers_percent = 25, .strong_percent = 15};
+  PlanLimits limits{.watchers_percent = 25, .feeds_percent = 25, .strong_percent = 15};
   if (arguments.strong) limits = dynakv::strong_plan_limits();
   if (arguments.fixed_members) {
     limits.slot_moves_percent = limits.resizes_percent = limits.quorum_steps_percent =
@@ -154,6 +158,10 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
   if (arguments.clears) limits.clears_percent = 100;
   if (arguments.small_disks) limits.small_disks_percent = 100;
   if (arguments.collections) limits.collections_percent = 100;
+  if (arguments.feeds) {
+    limits.feeds_percent = 100;
+    limits.mixed_releases_percent = 0;
+  }
   if (arguments.frontends) limits.frontends_percent = 100;
   SeedRun run{dynakv::draw_plan(seed, limits), {}};
   dynakv::add_frontends(run.plan);
@@ -174,6 +182,11 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
     if (seed % kThinLinkEvery == 1) run.result.violations = dynakv::check_thin_link(seed);
     if (!run.result.violations.empty()) run.result.kind = RunKind::liveness;
     if (seed % kSickNodeEvery == 2) run_scenario(seed, run.result);
+  }
+  if (run.result.kind == RunKind::clean && !arguments.strong &&
+      seed % (arguments.feeds ? 2 : kFeedScheduleEvery) == 1) {
+    run.result.violations = dynakv::check_feed(seed);
+    if (!run.result.violations.empty()) run.result.kind = RunKind::safety;
   }
   return run;
 }
@@ -254,14 +267,14 @@ void print_failure(const Plan& plan, const RunResult& result, const Arguments& a
                 violation.detail.c_str());
     if (++shown == 12) break;
   }
-  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s%s%s%s\n",
+  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s%s%s%s%s\n",
               static_cast<unsigned long long>(plan.seed),
               arguments.rocksdb      ? " --rocksdb"
               : arguments.no_rocksdb ? " --no-rocksdb"
                                      : "",
               arguments.fixed_members ? " --fixed-members" : "",
               arguments.frontends ? " --frontends" : "", arguments.strong ? " --strong" : "",
-              arguments.small_disks ? " --small-disks" : "",
+              arguments.small_disks ? " --small-disks" : "", arguments.feeds ? " --feeds" : "",
               arguments.small_ring ? " --small-ring" : "");
 }
 

@@ -39,6 +39,7 @@ _NODE = "node/support/node_options.h"
 _BUCKET = "domain/bucket/bucket.h"
 _ITEM_KEY = "domain/object/item_key.h"
 _STAMPS = "domain/object/field_stamps.h"
+_FEED_READER = "protocol/client/feed/feed_reader.h"
 _TYPES = "domain/object/typed_operation.h"
 _TRANSACTION = "domain/strong/transaction.h"
 _BROKER = "node/resp/pubsub/broker.h"
@@ -314,6 +315,12 @@ LIMITS = {
         Limit("Polling interval while a minority of the owners cannot notify", duration,
               "protocol/client/watch_table.h", "kWatchBackoffMax", "Or `every`, if it is longer."),
     ],
+    "Change feeds": [
+        Limit("Feeds of a cluster", count, "domain/layout/feeds.h", "kFeedCountMax"),
+        Limit("Journal of a feed on each node", size, _BUCKET, "kFeedBytesMax", "At least 1 MiB."),
+        Limit("Changes in a batch", count, _FEED_READER, "kFeedLimitMax", "Over HTTP, 1,000."),
+        Limit("Values in a batch", size, _FEED_READER, "kFeedBatchBytesMax"),
+    ],
     "Files and tools": [
         Limit("Backup name", size, "protocol/messages/admin/backup_messages.h",
               "kBackupNameBytesMax", "Letters, digits, `.`, `-` and `_`; no leading dot."),
@@ -338,7 +345,7 @@ INTERNAL = frozenset(
     kKeyspaceBytesMax kReadOperationBytesMax kRequestTimeMax kSortKeyBoundBytesMax kStepCountMax
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax
     kReadOnlyReplyBytesMax kReadAheadBytesMax kDirectReadBytesMax kHiddenPeriodsMax
-    kMarkedContextSizeMax kDeleteRoundsMax kModestyMax kCatchUpTimeMax
+    kMarkedContextSizeMax kDeleteRoundsMax kModestyMax kCatchUpTimeMax kFeedRecordBytesMax
     """.split()  # noqa: SIM905
 )
 

@@ -20,7 +20,7 @@ from importlib.metadata import version as _version
 
 # The first comes first: it refuses interpreters in which the native module would hang.
 from dynakv import _interpreter, resolvers  # noqa: F401
-from dynakv._admin.activity import Activity, DatabaseStatus, HotKey, Traffic
+from dynakv._admin.activity import Activity, DatabaseStatus, HotKey, JournalStatus, Traffic
 from dynakv._admin.admin import Admin
 from dynakv._admin.bucket_clears import ClearResult
 from dynakv._admin.bucket_stats import BucketStats
@@ -48,6 +48,7 @@ from dynakv._common.exceptions import (
     ContextError,
     CorruptionError,
     CounterOverflow,
+    CursorExpired,
     DiskFull,
     DynakvError,
     ForkedError,
@@ -93,6 +94,7 @@ from dynakv._server.node import Node
 from dynakv._server.status import NodeStatus, PeerStatus, Placement, copies_left
 from dynakv._sim.simulation import Simulation
 from dynakv._values.arrays import array_codec
+from dynakv._values.change_batch import Change, ChangeBatch
 from dynakv._values.classes import class_codec
 from dynakv._values.codecs import Codec, bytes_codec, json_codec, str_codec
 from dynakv._values.key_dict import KeyDict
@@ -127,6 +129,8 @@ __all__ = [
     "Bucket",
     "BucketProperties",
     "BucketStats",
+    "Change",
+    "ChangeBatch",
     "ClearResult",
     "Client",
     "ClosedError",
@@ -139,6 +143,7 @@ __all__ = [
     "CorruptionError",
     "Counter",
     "CounterOverflow",
+    "CursorExpired",
     "DataLoss",
     "DatabaseStatus",
     "Deletion",
@@ -152,6 +157,7 @@ __all__ = [
     "GetResult",
     "HotKey",
     "InternalError",
+    "JournalStatus",
     "KeyDict",
     "KeySize",
     "KeyTooLarge",

@@ -69,6 +69,7 @@ class StatusFields(TypedDict):
     activity: NotRequired[
         tuple[list[tuple[bytes, tuple[int, ...], int, bool]], list[tuple[bytes, bytes, int]]]
     ]
+    journals: NotRequired[list[tuple[bytes, int, int]]]  # bucket, bytes, the oldest entry's time
 
 class RangeFields(TypedDict):
     digests: list[int]
@@ -182,7 +183,7 @@ def request_lock(
     terms: tuple[float, int],
 ) -> Batch: ...
 def await_change(
-    client: Client, wait: tuple[int, bytes, bytes, float, float], tag: int
+    client: Client, wait: tuple[int, bytes, bytes | None, float, float], tag: int
 ) -> Batch: ...
 def end_watch(client: Client, watch: int) -> None: ...
 def absent_got(name: tuple[bytes, bytes]) -> Got: ...
@@ -249,6 +250,7 @@ class _Properties(TypedDict):
     sloppy: bool
     read_repair: ReadRepair
     single_partition: NotRequired[bool]
+    feed: NotRequired[str]
 
 @final
 class Layout:
@@ -709,3 +711,19 @@ def make_authority(name: str, days: int) -> tuple[str, str]: ...
 def make_certificate(
     authority: tuple[str, str], name: str, is_node: bool, days: int, hosts: Sequence[bytes] = ...
 ) -> tuple[str, str]: ...
+
+FEED_LIMIT_MAX: int
+# Whether it is a reset, its changes, its cursor, whether it has caught up, and the members that are
+# missing and that have gaps.
+_FeedBatch = tuple[bool, list[tuple[bool, bytes, Got]], bytes, bool, list[str], list[str]]
+
+@final
+class FeedReader:
+    def __init__(
+        self, bucket: bytes, cursor: bytes | None, terms: tuple[bool, bool, bool, int, float, int]
+    ) -> None: ...
+    # A list is a pause: its seconds, and the outage that causes it.
+    def next(
+        self, client: Client, now: float, tag: int
+    ) -> Batch | _FeedBatch | list[Any] | None: ...
+    def take(self, now: float, batch: Batch) -> None: ...

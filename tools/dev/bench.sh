@@ -30,8 +30,8 @@ install_peers() {
       hiredis </dev/null
     return
   fi
-  configure_and_build release dynakv_bench dynakv_socket_load
-  [[ $1 == peers || $1 == strong ]] || return 0
+  [[ $1 == feeds ]] || configure_and_build release dynakv_bench dynakv_socket_load
+  [[ $1 =~ ^(peers|strong|feeds)$ ]] || return 0
   command -v go >/dev/null || die "the client of etcd needs Go: https://go.dev/dl"
   go -C cpp/bench/go_load build -o "$PWD/build/bench/go_load" .
 }
@@ -53,7 +53,7 @@ cmd_bench() {
   mkdir -p build/bench
   case ${1-} in
     python | ranges | data_types | peers | protocols | failover | client_failover | strong | \
-      large_data | neighbours)
+      large_data | neighbours | feeds)
       cmd_setup
       install_release_package >&2
       [[ $1 =~ ^(large_data|ranges|data_types|neighbours)$ ]] || install_peers "$1" >&2

@@ -1,10 +1,10 @@
 // A load generator for etcd, through its Go client (./dev bench peers).
 //
-//	go_load fill|put|get|cas IN_FLIGHT SECONDS KEYS HOST:PORT...
+//	go_load fill|put|get|cas|follow IN_FLIGHT SECONDS KEYS HOST:PORT...
 //
 // It prints "ready" when it is connected, and then the operations per second. Any error ends it.
 // "fill" writes each key once, however long that takes. "cas" gives each worker its own keys, whose
-// revisions it knows, so every comparison succeeds.
+// revisions it knows, so every comparison succeeds. "follow" ends when a prefix watch has seen all puts.
 package main
 
 import (
@@ -30,6 +30,8 @@ type store struct {
 	put, get func(key string) error
 	// Reads all revisions, and returns a compare-and-set. No two callers may share a key.
 	prepareCas func() func(key string) error
+	// Counts the changes of all keys from now on.
+	follow func(count *atomic.Int64)
 }
 
 func must[T any](result T, err error) T {
@@ -64,6 +66,16 @@ func connectEtcd(addresses []string) store {
 			}
 			return err
 		},
+		follow: func(count *atomic.Int64) {
+			replies := client.Watch(background, "key:", etcd.WithPrefix(), etcd.WithCreatedNotify())
+			<-replies
+			go func() {
+				for reply := range replies {
+					check(reply.Err())
+					count.Add(int64(len(reply.Events)))
+				}
+			}()
+		},
 		prepareCas: func() func(key string) error {
 			revisions := map[string]*int64{}
 			for _, each := range must(client.Get(background, "key:", etcd.WithPrefix(), etcd.WithKeysOnly())).Kvs {
@@ -87,14 +99,17 @@ func connectEtcd(addresses []string) store {
 
 func main() {
 	if len(os.Args) < 6 {
-		log.Fatal("usage: go_load fill|put|get|cas IN_FLIGHT SECONDS KEYS HOST:PORT...")
+		log.Fatal("usage: go_load fill|put|get|cas|follow IN_FLIGHT SECONDS KEYS HOST:PORT...")
 	}
 	debug.SetGCPercent(800)
 	verb, inFlight, keys := os.Args[1], must(strconv.Atoi(os.Args[2])), must(strconv.Atoi(os.Args[4]))
 	length := must(time.ParseDuration(os.Args[3] + "s"))
 	peer := connectEtcd(os.Args[5:])
 	request := peer.put
-	if verb == "get" {
+	var followed atomic.Int64
+	if verb == "follow" {
+		peer.follow(&followed)
+	} else if verb == "get" {
 		request = peer.get
 	} else if verb == "cas" {
 		request = peer.prepareCas()
@@ -121,5 +136,8 @@ func main() {
 		})
 	}
 	workers.Wait()
+	for verb == "follow" && followed.Load() < done.Load() {
+		time.Sleep(time.Millisecond)
+	}
 	fmt.Printf("%.1f\n", float64(done.Load())/time.Since(begun).Seconds())
 }

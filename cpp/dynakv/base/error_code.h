@@ -35,6 +35,7 @@ namespace dynakv {
   X(not_ready,           20, "NoNodesAvailable",   true)             \
   X(context_mismatch,    21, "ContextError",       false)            \
   X(stale,               23, "StaleError",         true)             \
+  X(cursor_expired,      24, "CursorExpired",      false)            \
   X(wrong_type,          30, "WrongType",          false)            \
   X(overflow,            31, "CounterOverflow",    false)            \
   X(not_an_integer,      32, "WrongType",          false)

@@ -1,10 +1,11 @@
-"""The cluster's strong databases and busiest keys, users and buckets, as its members report."""
+"""The cluster's strong databases, journals and busiest keys, users and buckets."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any, NamedTuple
 
 from dynakv._admin.bucket_changes import Steps, seen_by_any_node
@@ -35,6 +36,25 @@ class DatabaseStatus:
     keys: int | None
     owners: tuple[str, ...]
     lagging: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class JournalStatus:
+    """One member's journal of a bucket's feed.
+
+    Attributes
+    ----------
+    bucket, node : str
+    size : int
+        The bytes of its entries. The oldest are erased beyond the bucket's ``feed``.
+    oldest_at : datetime or None
+        When its oldest entry was written, in UTC. None if it is empty.
+    """
+
+    bucket: str
+    node: str
+    size: int
+    oldest_at: datetime | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,6 +112,8 @@ class Activity:
     users, buckets : tuple of Traffic
         The costliest first, where 4 KiB cost as much as a request. Clients without a certificate or
         login are the user "(anonymous)".
+    journals : tuple of JournalStatus
+        Those of the members that have answered.
     """
 
     databases: tuple[DatabaseStatus, ...]
@@ -99,6 +121,7 @@ class Activity:
     large_keys: tuple[HotKey, ...] = ()
     users: tuple[Traffic, ...] = ()
     buckets: tuple[Traffic, ...] = ()
+    journals: tuple[JournalStatus, ...] = ()
 
 
 class _Replica(NamedTuple):
@@ -115,11 +138,15 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
     replicas: defaultdict[bytes, dict[str, _Replica]] = defaultdict(dict)
     samples: tuple[list[Any], ...] = [], [], [], []
     down = set()
+    journals: list[JournalStatus] = []
     answers = batch.take_statuses()
     for member, answer in zip(layout.members, answers, strict=True):
         if isinstance(answer, DynakvError):
             down.add(member.name)
             continue
+        for bucket, size, oldest_ms in answer.get("journals", ()):
+            oldest_at = datetime.fromtimestamp(oldest_ms / 1000, UTC) if oldest_ms else None
+            journals.append(JournalStatus(readable(bucket), member.name, size, oldest_at))
         reported, *sampled = answer.get("activity", ([],))
         for bucket, rank, keys, is_lagging in reported:
             replicas[bucket][member.name] = _Replica(rank, keys, is_lagging)
@@ -139,6 +166,7 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
         _ranked_keys(large_keys),
         _ranked_traffic(users),
         _ranked_traffic(buckets),
+        tuple(sorted(journals, key=lambda it: (by_name(it.bucket), by_name(it.node)))),
     )
 
 

@@ -124,7 +124,7 @@ class Admin(BackupAdmin, BucketAdmin):
     def set_bucket(
         self, name: str, *, force: bool = False, timeout: Seconds = 10.0, **properties: str | int
     ) -> Layout:
-        """Change a bucket's n, r, w, sloppy or read_repair; see `create_bucket`.
+        """Change a bucket's n, r, w, sloppy, read_repair or feed; see `create_bucket`.
 
         If reads are guaranteed to see every acknowledged write, the guarantee holds throughout the
         change. A change that could break it is rejected, and the error lists the steps in which to

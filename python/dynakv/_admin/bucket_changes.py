@@ -87,9 +87,16 @@ def create_bucket(
             layout = yield from newest_layout(latest)
             if name not in layout.buckets:
                 raise
-    present: dict[str, Any] = {"single_partition": False, **layout.coming_properties(bucket)}
+    present: dict[str, Any] = {
+        "single_partition": False,
+        "feed": "off",
+        **layout.coming_properties(bucket),
+    }
     if present["conflict"] == "strong":  # it was created with majorities, whatever these said
         properties = {k: v for k, v in properties.items() if k not in ("r", "w", "sloppy")}
+    if properties.get("feed", present["feed"]) != present["feed"]:  # a size has several spellings
+        sized = layout.with_bucket(bucket, {"feed": str(properties["feed"])})
+        properties = {**properties, "feed": sized.properties(bucket).get("feed", "off")}
     texts, wanted = property_texts(present), property_texts(properties)
     if not wanted.items() <= texts.items():
         unknown = {each: text for each, text in wanted.items() if each not in texts}

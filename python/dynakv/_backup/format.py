@@ -17,7 +17,8 @@ from dynakv._common.exceptions import CorruptionError, VersionMismatch
 from dynakv._common.item_keys import bucket_of, is_item_keyspace
 
 FORMAT = "dynakv-backup"
-# A backup has the lowest that holds its content: 2 added collections, 3 strong buckets, 4 stamps.
+# A backup has the lowest that holds its content: 2 added collections, 3 strong buckets, 4 stamps
+# and feeds.
 VERSION = 4
 STARTED_FILE = "started.json"
 MANIFEST_FILE = "manifest.json"
@@ -141,7 +142,7 @@ def encode_manifest(manifest: Manifest) -> bytes:
     properties = manifest.settings.defaults, *manifest.settings.buckets.values()
     if any(each["conflict"] == "strong" for each in properties):
         version = 3
-    if manifest.has_stamps:
+    if manifest.has_stamps or any("feed" in each for each in properties):
         version = 4
     document = {"format": FORMAT, "version": version, "sha256": _checksum(body), "backup": body}
     return json.dumps(document).encode() + b"\n"

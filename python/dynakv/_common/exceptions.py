@@ -19,6 +19,7 @@
      ├ LockTimeout(TimeoutError)
      ├ LockLost
      ├ TooManySiblings
+     ├ CursorExpired                 a feed cannot continue without a gap
      ├ KeyTooLarge(ValueError)
      ├ ValueTooLarge(ValueError)
      ├ WrongType(TypeError)          the key holds another data type
@@ -369,6 +370,15 @@ class TooManySiblings(DynakvError):
     """
 
     code = "too_many_siblings"
+
+
+class CursorExpired(DynakvError):
+    """A feed cannot continue from this cursor without a gap. The message names the cause.
+
+    Begin again without a cursor and rebuild the copy, or pass ``restart=True`` to `Bucket.changes`.
+    """
+
+    code = "cursor_expired"
 
 
 class KeyTooLarge(DynakvError, ValueError):

@@ -26,6 +26,7 @@ from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.changes import AsyncChange, UpdateTtl
 from dynakv._data.conditions import context_and_condition, precondition
 from dynakv._data.continuing import completed_item
+from dynakv._data.feed import FEED_LIMIT, Feed, FeedTerms
 from dynakv._data.flows import of_caller
 from dynakv._data.guesses import refuse_default, refuse_value
 from dynakv._data.locks import AsyncLock
@@ -38,6 +39,7 @@ from dynakv._data.transactions import AsyncTransaction, transact_async
 from dynakv._data.typed_base import touch
 from dynakv._data.update import Update
 from dynakv._data.watch import AsyncChanges, Watch
+from dynakv._values.change_batch import ChangeBatch
 from dynakv._values.codecs import Codec
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult, Resolver
@@ -353,6 +355,24 @@ class AsyncBucket(AsyncKeyOperations[V]):
         collection = AsyncCollection._of(self, partition_key)
         collection._wakeup = self._wakeup
         return collection
+
+    def changes(
+        self,
+        cursor: str | None = None,
+        *,
+        existing: bool = True,
+        follow: bool = True,
+        restart: bool = False,
+        limit: int = FEED_LIMIT,
+        timeout: Seconds | None = None,
+    ) -> AsyncGenerator[ChangeBatch[V], None]:
+        """Yield the bucket's changes in batches, with ``async for``; see `Bucket.changes`.
+
+        The feed continues after a timeout or cancellation of ``anext``. Its ``aclose`` ends the
+        iteration, also in another task that is waiting.
+        """
+        terms = FeedTerms(existing, follow, restart, limit, timeout)
+        return AsyncChanges(Feed(self, cursor, terms), self._wakeup)
 
     def lock(
         self,

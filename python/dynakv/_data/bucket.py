@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from typing import TypeVar, Unpack, cast
 
 from dynakv._common.arguments import Key, Seconds
@@ -11,6 +11,7 @@ from dynakv._common.item_keys import KeyName, item_keyspace
 from dynakv._common.options import OptionArguments
 from dynakv._core import Got
 from dynakv._data.connection import no_tag
+from dynakv._data.feed import FEED_LIMIT, Feed, FeedTerms
 from dynakv._data.key_operations import KeyOperations
 from dynakv._data.locks import Lock
 from dynakv._data.ranges import CollectionBase, Range, may_have_items, partition_keys
@@ -18,6 +19,8 @@ from dynakv._data.requests import PART, STRONG_ATTEMPTS
 from dynakv._data.scans import Scan, items_of, scan_steps
 from dynakv._data.strong_requests import results_of
 from dynakv._data.transactions import Transaction, transact
+from dynakv._data.watch import Changes
+from dynakv._values.change_batch import ChangeBatch
 from dynakv._values.results import GetResult
 
 V = TypeVar("V")
@@ -59,6 +62,57 @@ class Bucket(KeyOperations[V]):
         Like `scan`, this is not a snapshot and visits the whole cluster.
         """
         return results_of(partition_keys(self, self._merged(options), no_tag))
+
+    def changes(
+        self,
+        cursor: str | None = None,
+        *,
+        existing: bool = True,
+        follow: bool = True,
+        restart: bool = False,
+        limit: int = FEED_LIMIT,
+        timeout: Seconds | None = None,
+    ) -> Generator[ChangeBatch[V], None, None]:
+        """Yield the changes of the bucket's keys and items in batches. The bucket needs a ``feed``.
+
+        After every change of a key, a batch has that state or a later one, with all siblings.
+        Intermediate states may be skipped, and a state may be repeated. Apply each batch, and then
+        save its cursor. The iterator's ``close`` ends it, also in another thread that is waiting.
+
+        Parameters
+        ----------
+        cursor : str, optional
+            Continue after the batch with this cursor. Without one, the first batch is a reset.
+        existing : bool
+            Without a cursor, also deliver the keys that the bucket has.
+        follow : bool
+            Wait for further changes, also through an outage. Otherwise end once caught up.
+        restart : bool
+            Begin again with a reset instead of raising `CursorExpired`.
+        limit : int
+            The most changes in a batch, up to 10,000.
+        timeout : float, seconds, or timedelta, optional
+            The timeout of each read. Without `follow`, also the longest outage that is waited out.
+
+        Raises
+        ------
+        CursorExpired
+            If the feed cannot continue from the cursor without a gap.
+        ConfigError
+            If the bucket has no feed, or the cursor is malformed or belongs to another bucket.
+        QuorumUnavailable
+            Without `follow`, if too few members answer. The last cursor stays valid.
+
+        Examples
+        --------
+        >>> _ = kv.admin.create_bucket("parcels", feed="64MiB")
+        >>> parcels = kv.bucket("parcels")
+        >>> _ = parcels.put("p1", b"packed")
+        >>> batches = list(parcels.changes(follow=False))
+        >>> [(change.key, change.value) for batch in batches for change in batch]
+        [(b'p1', b'packed')]
+        """
+        return Changes(Feed(self, cursor, FeedTerms(existing, follow, restart, limit, timeout)))
 
     def lock(
         self,

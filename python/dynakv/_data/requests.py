@@ -83,6 +83,8 @@ class BucketProperties:
         When a read updates stale replicas: never, after it replies, or before it replies.
     single_partition : bool
         Whether a strong bucket is one partition, so that a transaction can span all its keys.
+    feed : str
+        The size of the change feed's journal on each node, from "1MiB" to "64GiB", or "off".
     """
 
     n: int
@@ -92,6 +94,7 @@ class BucketProperties:
     sloppy: bool
     read_repair: ReadRepair
     single_partition: bool = False
+    feed: str = "off"
 
 
 def all_buckets(listed: Iterable[bytes], layout: _core.Layout) -> list[str]:

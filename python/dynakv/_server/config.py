@@ -245,8 +245,8 @@ class NodeConfig:
         tombstones that no member needs. Disable it only in tests and demonstrations of read repair,
         and then on every node of the cluster.
     buckets : mapping of str to mapping
-        Per-bucket overrides of n, r, w, conflict, sloppy and read_repair, by bucket name. A strong
-        bucket also takes single_partition.
+        Per-bucket overrides of n, r, w, conflict, sloppy and read_repair, by bucket name. A bucket
+        also takes feed, and a strong one single_partition.
     capacity : float
         The node's weight, from 0.01 to 16. Its share of the data is proportional to its weight.
     zone : str

@@ -70,8 +70,8 @@ class GetResult(Generic[V]):
     exists : bool
         Whether the key has a value.
     collection : bytes or None
-        If ``Bucket.scan(siblings=True)`` has found an item of a collection, its partition key.
-        `key` is then the sort key. None for every other result.
+        If ``Bucket.scan(siblings=True)`` or a feed has found an item of a collection, its
+        partition key. `key` is then the sort key. None for every other result.
     in_conflict : bool
         Whether the key has more than one value.
     siblings : tuple of Sibling

@@ -24,6 +24,7 @@ from dynakv.cli._operations import (
 )
 from dynakv.cli._requests import (
     _bench,
+    _changes,
     _collections,
     _data,
     _explain,
@@ -114,6 +115,7 @@ app.command(rich_help_panel=_USE)(_resolve.resolve)
 app.command(rich_help_panel=_USE)(_scan.scan)
 app.command("range", rich_help_panel=_USE)(_collections.read_range)
 app.command(rich_help_panel=_USE)(_collections.collections)
+app.command(rich_help_panel=_USE)(_changes.changes)
 app.command(rich_help_panel=_USE)(_shell.shell)
 app.command(rich_help_panel=_KEEP)(_keep.backup)
 app.add_typer(_backups.app, name="backups", rich_help_panel=_KEEP)

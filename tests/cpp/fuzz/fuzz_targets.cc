@@ -18,6 +18,7 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/node/resp/connection/resp_parser.h"
 #include "dynakv/node/resp/connection/resp_writer.h"
+#include "dynakv/protocol/client/feed/feed_reader.h"
 #include "dynakv/protocol/messages/any_message.h"
 #include "dynakv/protocol/messages/membership/hello_padding.h"
 #include "dynakv/protocol/storage/hint_table.h"
@@ -193,6 +194,37 @@ void read_token(BytesView input) {
   DYNAKV_CHECK(again && again->scope == token->scope && again->context == token->context);
 }
 
+Layout layout_with_feed() {
+  Layout layout = sample_layout();
+  layout.buckets.at("votes").feed_bytes = kFeedBytesMin;
+  return layout;
+}
+
+/// Without the checksum at their ends.
+std::vector<Bytes> sample_cursors() {
+  std::vector<Bytes> samples;
+  FeedCursor cursor = FeedCursor::at_start(layout_with_feed(), "votes", false);
+  cursor.position_in({1, 1}, 7, false).offset = 300;
+  for (const ScanPosition& scan :
+       {ScanPosition{}, ScanPosition{ScanPosition::Stage::items, "place", item_key("a", "b")}}) {
+    cursor.scan = scan;
+    const Bytes encoded = encode_cursor(cursor);
+    samples.push_back(encoded.substr(0, encoded.size() - sizeof(std::uint32_t)));
+  }
+  return samples;
+}
+
+void read_cursor(BytesView input) {
+  static const Layout kLayout = layout_with_feed();
+  (void)decode_cursor(input, "votes");
+  Bytes bytes(input);
+  ByteWriter(bytes).fixed(crc32c(input));
+  const auto cursor = decode_cursor(bytes, "votes");
+  if (!cursor) return;
+  DYNAKV_CHECK(decode_cursor(encode_cursor(*cursor), "votes") == cursor.value());
+  (void)FeedReader({.bucket = "votes"}, *cursor).next({}, kLayout);
+}
+
 // ---------------------------------------------------------------- layouts
 
 Layout with_users() { return with_user(sample_layout(), "alice", {{Right::admin, "*"}}).value(); }
@@ -200,6 +232,7 @@ Layout with_users() { return with_user(sample_layout(), "alice", {{Right::admin,
 std::vector<Bytes> sample_layouts() {
   const Bytes digest(kPasswordDigestBytes, 'x');
   return {encode_layout(sample_layout()), encode_layout(with_users()),
+          encode_layout(layout_with_feed()),
           encode_layout(with_password(with_users(), "alice", digest).value())};
 }
 
@@ -387,6 +420,7 @@ constexpr std::array kTargets = {
     Target{"object", read_object, sample_objects},
     Target{"context", read_context, sample_contexts},
     Target{"token", read_token, sample_tokens},
+    Target{"cursor", read_cursor, sample_cursors},
     Target{"layout", read_layout, sample_layouts},
     Target{"next_layout", read_next_layout, sample_next_layouts},
     Target{"node_state", start_with_record, sample_states, 500},

@@ -59,11 +59,14 @@ TEST(Scenarios, I48AConditionHasOneWinner) { expect_no_violation(check_one_winne
 
 TEST(Scenarios, I49ExpiredValuesFreeTheirSpace) { expect_no_violation(check_expired_space, 20); }
 
+TEST(Scenarios, I50DisturbedSchedulesLeaveNoGapInAFeed) { expect_no_violation(check_feed, 10); }
+
 TEST(ScenariosExtended, HoldForManySeeds) {
   for (const auto check :
        {check_extended_expiry, check_power_cut, check_concurrent_updates, check_logouts,
         check_sequential_writes, check_consumed_jobs, check_neighbours, check_long_outage,
-        check_reaping_rate, check_one_winner, check_expired_space, check_killed_during_load}) {
+        check_reaping_rate, check_one_winner, check_expired_space, check_killed_during_load,
+        check_feed}) {
     expect_no_violation(check, 300);
   }
 }

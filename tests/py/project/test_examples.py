@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -82,6 +84,59 @@ def test_a_chat_pages_its_history_and_counts_unread_messages() -> None:
         assert other.unread("ann") == {"bob": 5, "eve": 1}
         one.mark_read("ann", "bob")
         assert other.unread("ann") == {"eve": 1}
+
+
+@pytest.mark.slow
+def test_a_search_index_survives_kills_a_join_and_a_wiped_disk(tmp_path, wait_until) -> None:
+    example, path = load("search_index"), str(tmp_path / "index.sqlite")
+    with (
+        dynakv.LocalCluster(3, mode="process", buckets=example.BUCKETS) as cluster,
+        closing(example.SearchIndex(path)) as index,
+        ExitStack() as consumers,
+    ):
+        client = cluster.client()
+        articles = client.bucket("articles")
+        rounds = itertools.count()
+
+        def start_consumer():
+            command = [sys.executable, example.__file__, ",".join(cluster.addresses), path]
+            process = consumers.enter_context(subprocess.Popen(command))
+            consumers.callback(process.kill)
+            return process
+
+        def write():
+            number = next(rounds)
+            keys = [f"a{i}" for i in range(number * 100, number * 100 + 300)]
+            articles.put_many({key: f"round{number} {key}".encode() for key in keys}, timeout=30)
+            articles.delete_many(keys[::7], timeout=30)
+
+        def is_equal():
+            stored = {it.key: b"\n".join(sorted(it.values)).decode() for it in articles.scan()}
+            return index.contents() == stored
+
+        consumer = start_consumer()
+        write()
+        wait_until(lambda: index.search("round0"), timeout_s=60)
+        cluster.kill(0)
+        write()
+        consumer.kill()
+        write()
+        cluster.restart(0)
+        consumer = start_consumer()
+        joined = cluster.add_node()
+        client.admin.commit(client.admin.plan(join=[cluster.nodes[joined].name]))
+        write()
+        cluster.wait_until("rebalanced", timeout=120)
+        wait_until(is_equal, timeout_s=60)
+        consumer.kill()
+        write()
+        cluster.wait_until("converged", timeout=120)
+        cluster.wipe(1)
+        write()
+        cluster.restart(1)
+        start_consumer()
+        wait_until(is_equal, timeout_s=120)
+        assert len(index.search("round5")) == 300 - 43
 
 
 def test_two_link_shorteners_share_names_limits_and_clicks(nodes: dynakv.LocalCluster) -> None:

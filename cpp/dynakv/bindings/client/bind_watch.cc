@@ -14,13 +14,14 @@ namespace {
 
 namespace py = pybind11;
 
-/// The fields of WatchWait, with times in seconds.
-using WaitFields = std::tuple<std::uint64_t, Bytes, Bytes, double, double>;
+/// The fields of WatchWait, with times in seconds. A feed has no key.
+using WaitFields = std::tuple<std::uint64_t, Bytes, std::optional<Bytes>, double, double>;
 
 SharedBatch await_change(ClientHandle& client, const WaitFields& fields, std::uint64_t tag) {
   const auto& [watch, bucket, key, interval, timeout] = fields;
-  return client.await_change(
-      {WatchId{watch}, bucket, key, duration_from(interval), duration_from(timeout)}, tag);
+  return client.await_change({WatchId{watch}, bucket, key.value_or(Bytes()),
+                              duration_from(interval), duration_from(timeout), !key},
+                             tag);
 }
 
 void end_watch(ClientHandle& client, std::uint64_t watch) { client.end_watch(WatchId{watch}); }

@@ -145,6 +145,14 @@ py::list to_list(const std::vector<Traffic>& traffic) {
   return list;
 }
 
+py::list to_list(const std::vector<JournalState>& journals) {
+  py::list list;
+  for (const auto& [bucket, floor, end, oldest_ms] : journals) {
+    list.append(py::make_tuple(py::bytes(bucket), end - floor, oldest_ms));
+  }
+  return list;
+}
+
 py::tuple to_object(const NodeActivity& activity) {
   py::list databases;
   for (const DatabaseReplica& each : activity.databases) {
@@ -194,7 +202,10 @@ py::object to_object(StatusReply& reply, const Layout* layout) {
   holding["objects"] = objects;
   fields["holding"] = holding;
   if (reply.has_report) fields["report"] = to_object(reply.report);
-  if (reply.has_activity) fields["activity"] = to_object(reply.activity);
+  if (reply.has_activity) {
+    fields["activity"] = to_object(reply.activity);
+    fields["journals"] = to_list(reply.activity.journals);
+  }
   return fields;
 }
 

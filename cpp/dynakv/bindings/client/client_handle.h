@@ -57,6 +57,8 @@ class BatchHandle {
   pybind11::list take_all();
   /// The result of the batch's only operation, or throws its exception. REQUIRES: as above.
   pybind11::object take_one();
+  /// The replies as they are. REQUIRES: is_done().
+  std::vector<Reply> take();
 
  private:
   /// In the order of the operations; Reply::operation is the operation's index.
@@ -64,7 +66,6 @@ class BatchHandle {
   virtual std::shared_ptr<const Layout> layout() const = 0;
   virtual WallTime cluster_time() const = 0;
 
-  std::vector<Reply> take();
   pybind11::object to_result(Reply& reply, const std::shared_ptr<const Layout>& layout) const;
 
   Requested requested_;

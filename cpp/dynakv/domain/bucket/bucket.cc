@@ -44,6 +44,27 @@ Result<ReadRepair> parse_read_repair(const std::string& text) {
               "read_repair is '" + text + "'; use 'off', 'background' or 'blocking'");
 }
 
+Result<std::uint64_t> parse_feed(const std::string& text) {
+  if (text == "off") return 0;
+  std::uint32_t count = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
+  const std::string_view unit(*end == ' ' ? end + 1 : end, text.data() + text.size());
+  const std::uint64_t bytes = std::uint64_t{count} << (unit == "GiB" ? 30U : 20U);
+  if (error != std::errc{} || (unit != "MiB" && unit != "GiB") || bytes < kFeedBytesMin ||
+      bytes > kFeedBytesMax) {
+    return fail(
+        ErrorCode::invalid_argument,
+        "feed is '" + printable(text) + "'; use a size from \"1MiB\" to \"64GiB\", or \"off\"");
+  }
+  return bytes;
+}
+
+std::string text_of_feed(std::uint64_t bytes) {
+  const std::uint64_t mebibytes = bytes >> 20U;
+  return mebibytes % 1024 == 0 ? std::to_string(mebibytes / 1024) + "GiB"
+                               : std::to_string(mebibytes) + "MiB";
+}
+
 const char* text_of(ReadRepair mode) {
   switch (mode) {
     case ReadRepair::off:
@@ -110,10 +131,14 @@ Result<BucketProperties> apply_properties(BucketProperties base, const PropertyL
                     "single_partition is '" + value + "'; use true or false");
       }
       base.is_single_partition = value == "true";
+    } else if (name == "feed") {
+      const Result<std::uint64_t> bytes = parse_feed(value);
+      if (!bytes) return fail(bytes.error());
+      base.feed_bytes = *bytes;
     } else {
       return fail(ErrorCode::invalid_argument,
                   "unknown bucket property '" + name +
-                      "'; use n, r, w, conflict, quorum, read_repair or single_partition");
+                      "'; use n, r, w, conflict, quorum, read_repair, single_partition or feed");
     }
   }
   adapt_quorums(before, changes, base);
@@ -140,6 +165,13 @@ Status validate(const BucketProperties& properties, std::size_t member_count) {
   if (properties.is_single_partition && !properties.is_strong()) {
     return fail(ErrorCode::invalid_argument, "single_partition requires conflict='strong'");
   }
+  if (properties.has_feed() && properties.is_single_partition) {
+    return fail(ErrorCode::invalid_argument, "a single-partition bucket cannot have a feed");
+  }
+  if (properties.has_feed() &&
+      (properties.feed_bytes % kFeedBytesMin != 0 || properties.feed_bytes > kFeedBytesMax)) {
+    return fail(ErrorCode::invalid_argument, "feed must be from 1 MiB to 64 GiB, or \"off\"");
+  }
   if (properties.r.is_default() || properties.w.is_default()) {
     return fail(ErrorCode::invalid_argument,
                 "a bucket's r and w define the default, so they cannot be \"default\"; use 1 to " +
@@ -163,6 +195,7 @@ PropertyList to_property_list(const BucketProperties& properties) {
                     {"quorum", properties.mode == QuorumMode::strict ? "strict" : "sloppy"},
                     {"read_repair", text_of(properties.read_repair)}};
   if (properties.is_single_partition) list.emplace_back("single_partition", "true");
+  if (properties.has_feed()) list.emplace_back("feed", text_of_feed(properties.feed_bytes));
   return list;
 }
 

@@ -13,6 +13,7 @@
 
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/result.h"
+#include "dynakv/base/types.h"
 #include "dynakv/domain/bucket/quorum.h"
 #include "dynakv/domain/object/object.h"
 
@@ -41,7 +42,12 @@ struct BucketProperties {
   bool is_single_partition = false;
   /// Of a strong bucket: the layout version in which an operator last accepted a loss of data.
   std::uint32_t loss_accepted_at = 0;
+  /// The size of the change feed's journal on each node; 0: the bucket has no feed.
+  std::uint64_t feed_bytes = 0;
+  /// The layout version with which the present feed began (domain/layout/feeds.h).
+  LayoutVersion feed_since{};
 
+  bool has_feed() const { return feed_bytes != 0; }
   bool is_strong() const { return kind == ObjectKind::strong; }
   /// Objects that are stored under one set of properties mean the same under the other.
   bool has_same_policy(const BucketProperties& other) const {
@@ -55,6 +61,8 @@ using BucketMap = std::map<Bytes, BucketProperties, std::less<>>;
 
 /// Three in each of three datacenters.
 inline constexpr int kReplicasMax = 9;
+inline constexpr std::uint64_t kFeedBytesMin = std::uint64_t{1} << 20U;
+inline constexpr std::uint64_t kFeedBytesMax = std::uint64_t{64} << 30U;
 inline constexpr std::size_t kBucketNameBytesMax = 255;
 /// The name of a bucket's item keyspace is one byte longer (domain/object/item_key.h).
 inline constexpr std::size_t kKeyspaceBytesMax = kBucketNameBytesMax + 1;
@@ -64,9 +72,10 @@ inline constexpr BytesView kOtherBuckets = "";
 
 /// `base` with the named properties changed: n, r, w, conflict (see object_kind_named()),
 /// quorum ("sloppy" or "strict"), read_repair ("off", "background" or "blocking"), single_partition
-/// ("true" or "false"). A strong bucket gets strict majorities, whatever r, w and quorum say. With
-/// another n, an unnamed r or w becomes a majority if it would exceed n or end the quorums'
-/// overlap. Errors: invalid_argument for an unknown name or a value that does not fit.
+/// ("true" or "false"), feed ("64MiB", "1GiB" or "off"). A strong bucket gets strict majorities,
+/// whatever r, w and quorum say. With another n, an unnamed r or w becomes a majority if it would
+/// exceed n or end the quorums' overlap. Errors: invalid_argument for an unknown name or a value
+/// that does not fit.
 Result<BucketProperties> apply_properties(BucketProperties base, const PropertyList& changes);
 
 /// Errors: invalid_argument when N, R and W do not fit each other or `member_count` nodes.

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/layout/feeds.h"
 #include "dynakv/domain/layout/next_layout.h"
 
 namespace dynakv {
@@ -39,8 +40,10 @@ Result<Layout> with_clear(const Layout& parent, const ClearRequest& request, con
                    " buckets were dropped or cleared while a member was down; start that member "
                    "or declare it dead");
   }
+  restart_feed(bucket, next);
   if (!request.is_drop) return next;
   next.buckets.erase(bucket);
+  forget_departures_without_feeds(next);
   const bool needs_fewer_owners = next.copies_max() < parent.copies_max();
   const bool is_moving = parent.move.stage != MoveStage::settled;
   if (parent.move.buckets.contains(bucket) || (is_moving && needs_fewer_owners)) {

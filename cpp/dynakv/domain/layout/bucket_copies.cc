@@ -112,7 +112,10 @@ Layout begin(const Layout& parent, const Bytes& bucket, const BucketProperties& 
   next.buckets[bucket] = parent.properties_of(bucket);
   next.move.stage = MoveStage::moving;
   next.move.begun_from = parent.version;
-  next.move.buckets = {{bucket, properties}};
+  // The feed is a property of the owners that are read (with_next_stage()).
+  BucketProperties& coming = (next.move.buckets = {{bucket, properties}}).begin()->second;
+  coming.feed_bytes = 0;
+  coming.feed_since = {};
   return next;
 }
 
@@ -151,6 +154,9 @@ Result<Layout> with_copies(const Layout& parent, const Bytes& bucket,
                            const BucketProperties& properties, const Ring* ring) {
   if (const Status valid = check_wish(parent, bucket, properties); !valid) {
     return fail(valid.error());
+  }
+  if (properties.feed_bytes != parent.properties_of(bucket).feed_bytes) {
+    return fail(refuse(bucket, "n and feed cannot change together; set n first").error());
   }
   Layout next = begin(parent, bucket, properties);
   const auto copies = static_cast<std::size_t>(next.copies_max());

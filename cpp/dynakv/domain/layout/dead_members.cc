@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "dynakv/domain/layout/feeds.h"
 #include "dynakv/domain/layout/hosts.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/layout/slot_moves.h"
@@ -212,7 +213,9 @@ std::vector<NodeId> missing_members(const Layout& parent, const Layout& next) {
 Result<Layout> without_dead(const Layout& parent, const std::vector<NodeId>& dead,
                             const Layout& planned, const Ring* ring) {
   Layout next = successor_of(parent);
-  std::erase_if(next.members, [&](const Member& member) { return contains(dead, member.id); });
+  note_departures(
+      std::erase_if(next.members, [&](const Member& member) { return contains(dead, member.id); }),
+      next);
   for (const Member& member : planned.members) {
     if (parent.find(member.id) == nullptr) next.members.push_back(member);
   }
@@ -287,6 +290,7 @@ Status check_without_dead(const Layout& parent, const Layout& next, const Ring* 
   }
   Layout allowed = successor_of(parent);
   std::erase_if(allowed.members, [&](const Member& member) { return contains(dead, member.id); });
+  note_departures(dead.size(), allowed);
   std::set<std::string> names;
   for (const Member& member : next.members) {
     if (!names.insert(member.name).second) return refuse("two members have the same name");

@@ -8,6 +8,7 @@
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/find_sorted.h"
 #include "dynakv/domain/layout/datacenters.h"
+#include "dynakv/domain/layout/feeds.h"
 #include "dynakv/domain/object/item_key.h"
 #include "dynakv/domain/object/object_kinds.h"
 
@@ -24,15 +25,18 @@ constexpr std::uint8_t kLayoutFormatOldest = 1;
 constexpr std::uint8_t kLayoutHasUsers = 0x80;
 constexpr std::uint8_t kLayoutHasPasswords = 0x40;
 constexpr std::uint8_t kLayoutHasClears = 0x20;
-constexpr std::uint8_t kLayoutFlags = kLayoutHasUsers | kLayoutHasPasswords | kLayoutHasClears;
+constexpr std::uint8_t kLayoutHasFeeds = 0x10;
+constexpr std::uint8_t kLayoutFlags =
+    kLayoutHasUsers | kLayoutHasPasswords | kLayoutHasClears | kLayoutHasFeeds;
 constexpr std::size_t kClearBytesMin = 3;
 constexpr std::size_t kMemberBytesMin = 23;
 constexpr std::size_t kBucketBytesMin = 7;
 
 std::uint8_t flags_of(const Layout& layout) {
-  const std::uint8_t clears = layout.clears.empty() ? 0 : kLayoutHasClears;
-  if (layout.users.empty()) return clears;
-  return clears | kLayoutHasUsers | (has_passwords(layout.users) ? kLayoutHasPasswords : 0);
+  const std::uint8_t others =
+      (layout.clears.empty() ? 0 : kLayoutHasClears) | (layout.has_feeds() ? kLayoutHasFeeds : 0);
+  if (layout.users.empty()) return others;
+  return others | kLayoutHasUsers | (has_passwords(layout.users) ? kLayoutHasPasswords : 0);
 }
 
 bool has_flag(BytesView encoded_layout, std::uint8_t flag) {
@@ -275,6 +279,7 @@ Bytes encode(const Layout& layout, bool with_addresses) {
   if (format >= kLayoutFormatMoved) write_move(layout, out);
   if (!layout.users.empty()) write_users(layout.users, out);
   if (!layout.clears.empty()) write_clears(layout.clears, out);
+  if (layout.has_feeds()) write_feeds(layout, out);
   return bytes;
 }
 
@@ -356,6 +361,7 @@ Result<Layout> unplanned_layout(std::vector<Member> members, BucketProperties de
   }
   layout.buckets = std::move(buckets);
   layout.buckets.emplace(kOtherBuckets, defaults);
+  if (const Status valid = validate_feeds(layout.buckets); !valid) return fail(valid.error());
   return layout;
 }
 
@@ -389,7 +395,7 @@ bool have_same_digest(const Layout& a, const Layout& b) {
   };
   return a.version == b.version && a.parent == b.parent && a.cluster == b.cluster &&
          a.buckets == b.buckets && a.users == b.users && a.assignment == b.assignment &&
-         a.move == b.move && a.clears == b.clears &&
+         a.move == b.move && a.clears == b.clears && a.departures == b.departures &&
          std::equal(a.members.begin(), a.members.end(), b.members.begin(), b.members.end(),
                     is_alike);
 }
@@ -435,6 +441,7 @@ Result<Layout> decode_layout(BytesView bytes) {
   if (format >= kLayoutFormatMoved) layout.move = read_move(layout, in);
   if (has_users(bytes)) layout.users = read_users(has_flag(bytes, kLayoutHasPasswords), in);
   if (has_flag(bytes, kLayoutHasClears)) layout.clears = read_clears(layout.version, in);
+  if (has_flag(bytes, kLayoutHasFeeds)) read_feeds(in, layout);
   if (flags != flags_of(layout)) in.refuse();
   const bool has_its_format =
       format == kLayoutFormatOldest ? to_number(layout.version) <= 1 : format == format_of(layout);

@@ -90,6 +90,15 @@ struct BucketClears {
   bool operator==(const BucketClears&) const = default;
 };
 
+/// The members that were removed while some bucket had a feed (feeds.h).
+struct Departures {
+  std::uint64_t count = 0;
+  /// The layout that removed the last one.
+  LayoutVersion last{};
+
+  bool operator==(const Departures&) const = default;
+};
+
 struct Layout {
   LayoutVersion version{};
   /// link_of() the layout that this one was made from; zero for the first.
@@ -106,6 +115,7 @@ struct Layout {
   SlotMove move;
   Users users;
   BucketClears clears;
+  Departures departures;
 
   const Member* find(const NodeId& id) const;
   const Member* find_by_name(const std::string& name) const;
@@ -130,6 +140,9 @@ struct Layout {
   bool has_bucket_of_kind(ObjectKind kind) const {
     return std::ranges::any_of(buckets,
                                [kind](const auto& each) { return each.second.kind == kind; });
+  }
+  bool has_feeds() const {
+    return std::ranges::any_of(buckets, [](const auto& each) { return each.second.has_feed(); });
   }
   /// The name under which `buckets` lists the keyspace's properties.
   BytesView listed_name_of(BytesView keyspace) const {
@@ -191,6 +204,7 @@ bool have_same_digest(const Layout& a, const Layout& b);
 ///               users?                                  users.h; format | 0x80: there are some,
 ///                                                       | 0x40: with passwords
 ///               (pruned_until:varint count:varint clear*)?   format | 0x20
+///               feeds?                                  feeds.h; format | 0x10
 /// clear      := bucket:string version:varint
 /// moves      := (gap:varint owners)* 0:u8               slots that have other owners too
 /// owners     := owner*                                  places among the members: u8, or u16

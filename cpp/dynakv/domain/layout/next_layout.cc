@@ -8,6 +8,7 @@
 #include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/bucket_copies.h"
 #include "dynakv/domain/layout/datacenters.h"
+#include "dynakv/domain/layout/feeds.h"
 #include "dynakv/domain/layout/layout_steps.h"
 
 namespace dynakv {
@@ -54,6 +55,7 @@ Status check_bucket(const Layout& parent, const Bytes& bucket, const BucketPrope
   const bool is_alike = before.n == after.n && before.has_same_policy(after);
   BucketProperties accepted = before;
   accepted.loss_accepted_at = static_cast<std::uint32_t>(to_number(parent.version) + 1);
+  accepted.feed_since = after.feed_since;  // see check_feeds()
   // A change of N may be waiting for just this.
   if (before.is_strong() && after == accepted && parent.buckets.contains(bucket)) return {};
   if (after.loss_accepted_at > to_number(parent.version)) {
@@ -129,6 +131,7 @@ Result<Layout> next_layout(const Layout& parent, std::vector<Member> members) {
   next->version = static_cast<LayoutVersion>(to_number(parent.version) + 1);
   next->parent = link_of(parent);
   next->clears = parent.clears;
+  next->departures = parent.departures;
   next->assignment = plan_owners(assignment_of(parent), next->members,
                                  static_cast<std::size_t>(next->copies_max()));
   return next;
@@ -142,6 +145,7 @@ Result<Layout> with_bucket(const Layout& parent, const Bytes& bucket,
   }
   Layout next = successor_of(parent);
   next.buckets[bucket] = properties;
+  follow_feed(parent, bucket, next);
   Status valid = check_next(parent, next);
   if (valid && !is_empty) valid = check_quorums(bucket, parent.properties_of(bucket), properties);
   if (!valid) return fail(valid.error());
@@ -224,7 +228,7 @@ Status check_next(const Layout& parent, const Layout& next, const Ring* ring) {
     if (!is_new && parent.properties_of(bucket) == properties) continue;
     if (const Status valid = check_bucket(parent, bucket, properties); !valid) return valid;
   }
-  return {};
+  return check_feeds(parent, next);
 }
 
 }  // namespace dynakv

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/layout/feeds.h"
 #include "dynakv/domain/layout/next_layout.h"
 
 namespace dynakv {
@@ -84,7 +85,13 @@ Layout with_next_stage(const Layout& parent) {
   if (parent.move.stage == MoveStage::switched) return without_move(parent);
   Layout next = successor_of(parent);
   std::swap(next.assignment, next.move.others);
-  for (auto& [name, others] : next.move.buckets) std::swap(next.buckets.at(name), others);
+  for (auto& [name, others] : next.move.buckets) {
+    BucketProperties& read = next.buckets.at(name);
+    std::swap(read, others);
+    read.feed_bytes = std::exchange(others.feed_bytes, 0);
+    others.feed_since = {};
+    restart_feed(name, next);
+  }
   next.move.stage = MoveStage::switched;
   return next;
 }
@@ -116,6 +123,7 @@ Layout without_members(const Layout& parent, const std::vector<NodeId>& idle) {
     return std::find(idle.begin(), idle.end(), member.id) != idle.end();
   });
   next.assignment = among(next.members, parent.assignment);
+  note_departures(parent.members.size() - next.members.size(), next);
   return next;
 }
 

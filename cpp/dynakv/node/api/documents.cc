@@ -58,6 +58,8 @@ int status_of(ErrorCode code) {
     case ErrorCode::not_an_integer:
     case ErrorCode::overflow:
       return 409;
+    case ErrorCode::cursor_expired:
+      return 410;
     case ErrorCode::condition_failed:
       return 412;
     case ErrorCode::value_too_large:

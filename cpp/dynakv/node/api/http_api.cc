@@ -60,6 +60,7 @@ constexpr ApiRoute kApiRoutes[] = {
     {"DELETE", "buckets/B/collections/P/items", api::delete_items,
      " start stop prefix limit cursor r w sloppy timeout "},
     {"GET", "buckets/B/collections", api::list_collections, " limit after cursor r "},
+    {"GET", "buckets/B/changes", api::list_changes, " cursor existing limit wait "},
     {"POST", "batch", api::run_batch, " r w sloppy timeout "},
     {"GET", "openapi.json", api::describe_api, " "},
 };

@@ -57,6 +57,9 @@ Task<HttpAnswer> list_collections(RoutedCall& call);
 Task<HttpAnswer> list_items(RoutedCall& call);
 Task<HttpAnswer> delete_items(RoutedCall& call);
 
+// feed_routes.cc
+Task<HttpAnswer> list_changes(RoutedCall& call);
+
 // typed_routes.cc
 Task<HttpAnswer> get_typed(RoutedCall& call);
 Task<HttpAnswer> operate(RoutedCall& call);

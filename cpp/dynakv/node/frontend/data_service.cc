@@ -39,7 +39,10 @@ struct RightOfOperation {
     if (write.runs_scripts) return {Right::script, write.bucket};
     return {write.is_read_only ? Right::read : Right::write, write.bucket};
   }
-  NeededRight operator()(const StatusOperation&) const { return {Right::admin, {}}; }
+  NeededRight operator()(const StatusOperation& status) const {
+    return status.feed ? NeededRight{Right::read, status.feed->bucket}
+                       : NeededRight{Right::admin, {}};
+  }
 };
 
 struct RequestOfOperation {

@@ -347,6 +347,7 @@ void Links::handle_ready(Link& link, const Hello& hello) {
     handler_.handle_client_up(link.peer(), link.proof);
   }
   peers_[link.peer()].wire_version = decode_padding(hello.padding).wire_version;
+  peers_[link.peer()].is_client = hello.role == Role::client;
   handshakes_.cancel(link.connection);
   transport_.set_authenticated(link.connection, true);
   if (link.handshake.is_dialled()) {

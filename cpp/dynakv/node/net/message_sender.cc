@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "dynakv/domain/layout/feeds.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -37,8 +38,13 @@ bool MessageSender::finds_no_room(const NodeId& to, const Message& message) {
   return true;
 }
 
-// The previous release decodes every part of a layout.
-void MessageSender::adapt_layout(LayoutReply&, const NodeId&) const {}
+void MessageSender::adapt_layout(LayoutReply& reply, const NodeId& to) const {
+  const PeerTable::Peer* peer = links_.peers().find(to);
+  if (peer == nullptr || peer->wire_version >= kFeedsSince || !peer->is_client) return;
+  if (auto layout = decode_layout(reply.layout); layout && layout->has_feeds()) {
+    reply.layout = encode_layout(without_feeds(std::move(*layout)));
+  }
+}
 
 void MessageSender::answer_too_large(Send& effect) {
   ++too_large_count_;

@@ -32,6 +32,8 @@ class PeerTable {
     std::uint8_t wire_version = kWireVersionOldest;
     /// A node in another datacenter than this node's.
     bool is_distant = false;
+    /// By its last Hello.
+    bool is_client = false;
   };
 
   explicit PeerTable(std::uint8_t own_version) : own_version_(own_version) {}

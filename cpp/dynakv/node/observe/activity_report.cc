@@ -13,10 +13,12 @@ StatusReply activity_reply(const NodeCore& core, NodeActivity activity, const Cl
   reply.layout = layout->version;
   reply.activity = std::move(activity);
   reply.activity.databases = core.database_replicas();
+  reply.activity.journals = core.journals();
   const auto is_hidden = [&](const auto& each) {
     return !check_right(layout, proof, NeededRight{Right::read, each.bucket});
   };
   std::erase_if(reply.activity.databases, is_hidden);
+  std::erase_if(reply.activity.journals, is_hidden);
   std::erase_if(reply.activity.hot_keys, is_hidden);
   std::erase_if(reply.activity.large_keys, is_hidden);
   return reply;

@@ -36,6 +36,11 @@ constexpr MetricRow kRows[] = {
     {"watch_notices", "dynakv_watch_notices_total", "Notices of changes sent to watchers."},
     {"watches_refused", "dynakv_watches_refused_total",
      "Registrations refused because of a limit; these watchers poll."},
+    {"feed_pages", "dynakv_feed_pages_total", "Pages of journals sent to the readers of feeds."},
+    {"feed_slots_unlisted", "dynakv_feed_slots_unlisted",
+     "Slots whose copied keys may not be in the journals yet, summed over the feeds."},
+    {"feed_keys_listed", "dynakv_feed_keys_listed_total",
+     "Copied keys that were journaled because their slot's owners differed."},
     // Strong buckets.
     {"strong_proposals", "dynakv_strong_proposals_total",
      "Proposals for strong partitions made by this node; each holds one or more operations."},
@@ -398,6 +403,14 @@ std::string database_metrics_text(const NodeCore& core) {
   begin("dynakv_database_lagging",
         "1 while this owner has missed writes of the strong database, or reaches no majority.");
   for (const auto& each : replicas) add(each.bucket, each.is_lagging);
+  const std::vector<JournalState> journals = core.journals();
+  begin("dynakv_feed_journal_bytes", "Size of the entries in this node's journal of the feed.");
+  for (const auto& each : journals) add(each.bucket, each.end - each.floor);
+  begin("dynakv_feed_journal_oldest_timestamp_seconds",
+        "Unix time of the oldest entry in this node's journal of the feed.");
+  for (const auto& each : journals) {
+    if (each.oldest_ms > 0) add(each.bucket, static_cast<std::uint64_t>(each.oldest_ms / 1000));
+  }
   return text;
 }
 

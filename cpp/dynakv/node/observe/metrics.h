@@ -32,7 +32,7 @@ bool is_disk_full(const NodeStatus& status);
 bool accepts_writes(const NodeStatus& status);
 
 std::string metrics_text(const NodeStatus& status, const RequestMeter& requests);
-/// The further metrics of single-partition buckets.
+/// The further metrics of single-partition buckets and feeds.
 std::string database_metrics_text(const NodeCore& core);
 
 }  // namespace dynakv

@@ -12,6 +12,7 @@
 #include "dynakv/protocol/messages/admin/backup_messages.h"
 #include "dynakv/protocol/messages/admin/inspection_messages.h"
 #include "dynakv/protocol/messages/client/context_scope.h"
+#include "dynakv/protocol/messages/client/feed_messages.h"
 #include "dynakv/protocol/messages/client/item_range.h"
 #include "dynakv/protocol/messages/client/scan_question.h"
 #include "dynakv/protocol/messages/client/write_kind.h"
@@ -119,6 +120,8 @@ struct StatusOperation {
   bool reclaims_space = false;
   bool wants_activity = false;
   bool wants_objects = false;
+  /// Asks for a page of the node's journal instead.
+  std::optional<FeedRequest> feed;
 };
 
 /// Asks for one page of keys or buckets.

@@ -559,6 +559,10 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
              status != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
     if (status->layout > view_.version()) layouts_.request_from(now, from, out);
     finish(*pending, std::move(*status), out);
+  } else if (auto* page = get_if<FeedPage>(&body);
+             page != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
+    if (page->layout > view_.version()) layouts_.request_from(now, from, out);
+    finish(*pending, std::move(*page), out);
   } else if (auto* range = get_if<RangeReply>(&body);
              range != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
     finish(*pending, std::move(*range), out);
@@ -576,6 +580,9 @@ void ClientSession::handle_answer(Now now, const NodeId& from, Message&& message
              layout != nullptr && std::holds_alternative<StatusOperation>(pending->what)) {
     finish(*pending, std::move(*layout), out);
   } else if (auto* error = get_if<ErrorReply>(&body)) {
+    // The reader of a feed decides when to ask a member again.
+    const auto* asked = std::get_if<StatusOperation>(&pending->what);
+    if (asked != nullptr && asked->feed) return finish(*pending, std::move(*error), out);
     handle_failure(now, *pending, std::move(*error), out);
   } else {
     finish(*pending, wrong_kind_of_reply(), out);

@@ -164,6 +164,10 @@ Body PendingOperation::make_request(Instant now, const ClusterView& view,
                             read->options.quorum, read->options.read_repair};
   }
   const auto& status = std::get<StatusOperation>(what);
+  if (std::optional<FeedRequest> feed = status.feed) {
+    feed->time_left = time_left;
+    return std::move(*feed);
+  }
   if (status.range) return *status.range;
   if (status.backup) return *status.backup;
   if (status.next_layout) return LayoutChange{*status.next_layout, time_left};

@@ -76,7 +76,8 @@ bool ReplicaSelector::has_other_owner(Instant now, const PendingOperation& pendi
 NodeId ReplicaSelector::choose(Now now, const PendingOperation& pending) const {
   const NodeId& preferred = layouts_.preferred();
   if (const auto* status = std::get_if<StatusOperation>(&pending.what)) {
-    if (!status->node.is_nil()) return view_.is_up(status->node) ? status->node : NodeId{};
+    if (view_.is_up(status->node)) return status->node;
+    if (!status->node.is_nil() && !status->feed) return {};
     if (view_.is_up(preferred)) return preferred;
     // Only members change the layout.
     const auto is_member = [this](const NodeId& node) { return view_.has_member(node); };

@@ -43,6 +43,12 @@ void WatchTable::end(WatchId id, Outbox& out) {
 void WatchTable::locate(Watch& watch) {
   const ClusterView& view = layouts_.view();
   const WatchWait& terms = watch.terms;
+  if (terms.is_feed) {
+    watch.owners.clear();
+    for (const Member& member : view.layout().members) watch.owners.push_back({member.id});
+    watch.keyspace = terms.bucket;
+    return;
+  }
   const BucketProperties& bucket = view.layout().properties_of(terms.bucket);
   const strong::Location location = strong::locate(bucket, terms.bucket, terms.key, false);
   const KeyHashes hashes =
@@ -63,8 +69,9 @@ void WatchTable::advance(Now now, Watch& watch, Outbox& out) {
     if (owner.state == State::registered) ++registered;
     if (owner.state != State::unregistered || !view.is_up(owner.node)) continue;
     owner.state = State::requested;
-    out.send(owner.node, watch.request(),
-             WatchRequest{watch.keyspace, watch.key_hash, view.version()});
+    out.send(
+        owner.node, watch.request(),
+        WatchRequest{watch.keyspace, watch.key_hash, view.version(), false, watch.terms.is_feed});
   }
   if (watch.must_read) {
     watch.backoff = {};

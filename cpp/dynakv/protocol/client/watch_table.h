@@ -32,6 +32,8 @@ struct WatchWait {
   Duration interval;
   /// The wait ends after this time in any case. Zero: no limit.
   Duration timeout;
+  /// It waits for any entry in the bucket's journals, at all members.
+  bool is_feed = false;
 };
 
 class WatchTable {

@@ -83,7 +83,10 @@ void NodeCore::Parts::follow(Now now, Outbox& out) {
   for (const Origin& client : election.take_waiting()) layouts.tell(now, client, {}, out);
   if (const auto life = rejoin.take_life_elsewhere()) rollbacks.note_lost_incarnation(*life);
   voter.follow();
-  if (rollbacks.take_amnesia()) recovery.begin(now, out);
+  if (rollbacks.take_amnesia()) {
+    journals.replace_all();
+    recovery.begin(now, out);
+  }
   if (rejoin.take_takeover()) {
     // The layout comes from the cluster: what the first members were is long past.
     add_contacts(formation.give_up());
@@ -124,6 +127,8 @@ void NodeCore::Parts::follow_layout(Now now, const LayoutNews& news, Outbox& out
   leftovers.may_exist = leftovers.may_exist || news.has_new_places;
   // Before anybody compares trees under this layout.
   if (news.has_new_copies) trees.read_all_anew();
+  journals.follow_layout();
+  connect_journals(now, out);
   eraser.apply(now, news, out);
   voter.follow_layout(news);
   for (const auto& machine : machines) machine->handle_new_layout(now, news, out);
@@ -180,6 +185,8 @@ Status NodeCore::start(Now now, const StartEvidence& evidence, Outbox& out) {
   for (const auto& machine : p.machines) {
     if (const Status started = machine->start(now, out); !started) return started;
   }
+  p.journals.load(p.options.accept_backup);
+  p.connect_journals(now, out);
   return {};
 }
 
@@ -403,7 +410,8 @@ void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Ou
   if (may_tell_of_this_node) follow_own_state(from);
   const bool serves_requests = machine == &replica || machine == &writes || machine == &gets ||
                                machine == &multi_gets || machine == &acceptor ||
-                               machine == &proposer || machine == &watches || machine == &monitor;
+                               machine == &proposer || machine == &watches || machine == &monitor ||
+                               machine == &feed_source;
   serves_requests ? follow_request(now, out) : follow(now, out);
 }
 
@@ -458,9 +466,24 @@ void NodeCore::end_input(Now now, Outbox& out) {
   now = parts_->clock.read(now, out);
   if (parts_->clock.has_released()) parts_->release_waiting(now, out);
   if (parts_->view.has_strong_buckets()) parts_->flush_strong(now, out);
+  if (!parts_->journals.empty()) parts_->flush_feeds(now, out);
   parts_->watches.flush(out);
   parts_->monitor.end_input(now, out);
   parts_->load_limit.note_replies(out);
+}
+
+void NodeCore::Parts::connect_journals(Now now, Outbox& out) {
+  objects.set_journals(journals.empty() ? nullptr : &journals);
+  feed_source.arm(now, out);
+}
+
+void NodeCore::Parts::flush_feeds(Now now, Outbox& out) {
+  journals.note_time(now.wall);
+  for (const auto& [bucket, feed] : journals.feeds()) {
+    if (feed.journal.has_new_entries()) watches.note_appended(bucket);
+  }
+  feed_source.arm(now, out);
+  feed_lister.arm(now, out);
 }
 
 void NodeCore::Parts::flush_strong(Now now, Outbox& out) {
@@ -489,6 +512,7 @@ bool NodeCore::end_step() {
       p.partitions.is_step_redoable() &&
       (!p.identity.must_count_step() || canary(strong::StrongCanary::applying_hides_vote));
   p.summaries.end_step();
+  p.journals.end_step();
   // A peer that knew its number would take the loss of such a step for a rollback.
   if (!is_redoable || canary(strong::StrongCanary::unsynced_step_is_counted)) {
     p.identity.end_step(p.disk.has_pending());
@@ -609,6 +633,14 @@ Availability NodeCore::availability() const {
 std::vector<DatabaseReplica> NodeCore::database_replicas() const {
   return strong::database_replicas(parts_->consensus, parts_->store, parts_->partition_copier,
                                    parts_->chores);
+}
+
+std::vector<JournalState> NodeCore::journals() const {
+  std::vector<JournalState> states;
+  for (const auto& [bucket, feed] : parts_->journals.feeds()) {
+    states.push_back({bucket, feed.journal.floor(), feed.journal.end(), feed.journal.oldest_ms()});
+  }
+  return states;
 }
 
 std::size_t NodeCore::partitions_behind() const { return parts_->partition_copier.behind_count(); }

@@ -30,6 +30,7 @@
 #include "dynakv/protocol/repair/anti_entropy.h"
 #include "dynakv/protocol/repair/bucket_eraser.h"
 #include "dynakv/protocol/repair/census_taker.h"
+#include "dynakv/protocol/repair/feed_lister.h"
 #include "dynakv/protocol/repair/handover.h"
 #include "dynakv/protocol/repair/hinted_handoff.h"
 #include "dynakv/protocol/repair/reaper.h"
@@ -38,6 +39,7 @@
 #include "dynakv/protocol/repair/tree_inspector.h"
 #include "dynakv/protocol/requests/admission/admission.h"
 #include "dynakv/protocol/requests/admission/forwarder.h"
+#include "dynakv/protocol/requests/feed_source.h"
 #include "dynakv/protocol/requests/reads/get_coordinator.h"
 #include "dynakv/protocol/requests/reads/multi_get_coordinator.h"
 #include "dynakv/protocol/requests/replica.h"
@@ -113,6 +115,10 @@ struct NodeCore::Parts {
   [[gnu::noinline]] void begin_left_alone(Now now, Outbox& out);
   /// Lets the machines of strong buckets act on all input of the step together.
   void flush_strong(Now now, Outbox& out);
+  /// Follows a change of the set of journals.
+  void connect_journals(Now now, Outbox& out);
+  /// Tells the readers of feeds about the step's entries.
+  void flush_feeds(Now now, Outbox& out);
   /// What gossip heard of this very node, from a peer.
   void follow_own_state(const NodeId& from);
   /// Where the members are said to be now, tried while nobody is connected: all may have moved
@@ -149,6 +155,7 @@ struct NodeCore::Parts {
       .options = options.protocol.objects,
       .summaries = options.protocol.summaries,
   }};
+  FeedJournals journals{store, identity, view, random.stream("feeds")};
   SummaryKeeper summaries{trees, objects.census(), options.protocol};
   HintTable hints{store, random.stream("hint actors"), options.protocol.hints};
   ScanReplica scan_replica{identity, store, objects, options.protocol.scans};
@@ -165,6 +172,7 @@ struct NodeCore::Parts {
   strong::AppliedTable applied{store};
   strong::Chores chores;
   NodeHealth health{view, options.protocol.coordinators.hint_timeout};
+  MemberReleases releases{identity, view, store};
   SyncTimes syncs;
   LoadLimit load_limit{options.protocol.admission, syncs};
 
@@ -192,6 +200,7 @@ struct NodeCore::Parts {
       .membership = membership,
       .store = store,
       .options = options.protocol.elections,
+      .releases = releases,
   });
   Gossip& gossip = add<Gossip>(
       Gossip::Needs{
@@ -206,7 +215,6 @@ struct NodeCore::Parts {
   HealthMonitor& monitor =
       add<HealthMonitor>(HealthMonitor::Dependencies{identity, view, health, store, syncs, links});
   ClockKeeper& clock = add<ClockKeeper>(identity, view, store);
-  MemberReleases releases{identity, view, store};
   ExpiryRule expiry{{view, clock, releases, store, options.protocol.reaping}};
   /// ClusterView's count of changes and its layout, as the two above last saw them.
   std::optional<std::pair<std::uint64_t, LayoutVersion>> followed_contacts;
@@ -361,6 +369,10 @@ struct NodeCore::Parts {
   });
   CensusTaker& census_taker = add<CensusTaker>(objects);
   WatchRegistry& watches = add<WatchRegistry>(view, objects);
+  FeedSource& feed_source = add<FeedSource>(
+      FeedSource::Needs{identity, view, admission, store, journals, options.effects_wait_for_sync});
+  FeedLister& feed_lister =
+      add<FeedLister>(FeedLister::Needs{identity, view, trees, store, objects, journals});
 
   ReadPrefetcher prefetcher{{
       .view = view,

@@ -88,8 +88,12 @@ class Identity {
   bool become_amnesic();
   /// Lacks something in some slot, or catches up there.
   bool is_amnesic() const { return !incomplete_.is_empty(); }
-  /// Amnesic, or copying the slots of a strong bucket.
-  bool is_recovering() const { return is_amnesic() || has_strong_backlog_; }
+  /// Amnesic, copying the slots of a strong bucket, or listing slots for a feed.
+  bool is_recovering() const { return is_amnesic() || has_strong_backlog_ || has_feed_backlog_; }
+  bool has_feed_backlog() const { return has_feed_backlog_; }
+  void set_feed_backlog(bool has_any) { has_feed_backlog_ = has_any; }
+  /// In this run, the node has lost acknowledged data or taken over an identity.
+  bool has_lost_past() const { return amnesia_is_of_this_run_ || (is_new_ && directory_ != id_); }
   void set_strong_backlog(bool has_any) { has_strong_backlog_ = has_any; }
   IncompleteSlots& incomplete() { return incomplete_; }
   const IncompleteSlots& incomplete() const { return incomplete_; }
@@ -180,6 +184,7 @@ class Identity {
   bool stopped_cleanly_ = false;
   Unsynced unsynced_ = Unsynced::nothing;
   bool is_new_ = false;
+  bool has_feed_backlog_ = false;
   bool is_format_raised_ = false;
   bool amnesia_is_of_this_run_ = false;
   bool is_past_checked_ = false;

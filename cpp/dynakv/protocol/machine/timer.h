@@ -62,6 +62,10 @@ enum class TimerKind : std::uint8_t {
   clock_poll = 28,
   /// When a client's watcher reads its key again without a notice.
   watch = 30,
+  /// When the next records of journals are erased.
+  feed_trimming = 31,
+  /// When unlisted slots are compared or listed.
+  feed_listing = 32,
 };
 
 /// Setting a timer that is set already replaces it.

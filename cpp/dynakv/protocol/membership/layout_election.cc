@@ -4,6 +4,7 @@
 
 #include "dynakv/base/byte_io.h"
 #include "dynakv/domain/layout/dead_members.h"
+#include "dynakv/domain/layout/feeds.h"
 #include "dynakv/domain/layout/layout_steps.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/layout/slot_moves.h"
@@ -14,6 +15,8 @@
 
 namespace dynakv {
 namespace {
+
+constexpr Duration kFeedPatience = seconds(30);
 
 constexpr TimerId kElectionTimer{TimerKind::layout_election, 0};
 constexpr TimerId kDeferredChangeTimer{TimerKind::layout_election, 1};
@@ -117,6 +120,7 @@ Bytes LayoutElection::agreed_layout() const {
 void LayoutElection::handle_new_layout(Now now, const LayoutNews& news, Outbox& out) {
   guard_.follow(view_.layout(), news.has_new_quorums);
   heard_ = {};
+  adopted_at_ = now.steady;
   if (proposal_) {
     if (proposal_->wish.client) {
       spreading_.push_back(*proposal_->wish.client);
@@ -170,6 +174,10 @@ Status LayoutElection::check_wish(const Layout& next) const {
                                                  "' is not dead: it still responds; let it leave "
                                                  "instead, so that it hands over its data");
   }
+  if (enables_feed(view_.layout(), next) && releases_.any_may_lack(kFeedsSince)) {
+    return fail(ErrorCode::invalid_argument,
+                "a feed needs all members to be upgraded; upgrade and start the others first");
+  }
   return check_next(view_.layout(), next, &view_.ring());
 }
 
@@ -198,7 +206,7 @@ void LayoutElection::arm(Now now, Outbox& out) {
   }
 }
 
-std::optional<Layout> LayoutElection::own_wish() const {
+std::optional<Layout> LayoutElection::own_wish(Instant now) const {
   const Layout& layout = view_.layout();
   if (!is_sure()) {
     if (!identity_.is_past_checked()) return std::nullopt;
@@ -217,7 +225,22 @@ std::optional<Layout> LayoutElection::own_wish() const {
                           state->has_left()};
   });
   if (step && removes_needed_spare(view_, identity_.id(), *step)) return std::nullopt;
+  if (step && layout.has_feeds() && waits_for_feeds(now, *step)) return std::nullopt;
   return step;
+}
+
+bool LayoutElection::waits_for_feeds(Instant now, const Layout& step) const {
+  const Layout& layout = view_.layout();
+  if (now - adopted_at_ >= kFeedPatience) return false;
+  // Readers must see that a member owns nothing before it goes.
+  if (step.members.size() < layout.members.size()) return true;
+  return layout.move.stage == MoveStage::switched &&
+         std::ranges::any_of(layout.members, [&](const Member& member) {
+           const MemberState* state = membership_.find(member.id);
+           const bool is_there = member.id == identity_.id() || view_.is_usable(member.id);
+           return is_there && state != nullptr &&
+                  (state->layout < layout.version || state->recovering);
+         });
 }
 
 Instant LayoutElection::next_turn() const {
@@ -265,7 +288,7 @@ void LayoutElection::handle_timer(Now now, TimerId timer, Outbox& out) {
     if (!view_.has_member(identity_.id())) return;
     if (has_open_agreement() && now.steady >= next_turn()) return propose_agreed(now, out);
     if (!is_sure()) renewal_pause_ = std::min(renewal_pause_ * 2, options_.renewal_pause_max);
-    const auto wish = own_wish();
+    const auto wish = own_wish(now.steady);
     if (!wish) return arm(now, out);
     const Instant deadline = now.steady + options_.patience;
     return propose(now, {encode_next(view_.layout(), *wish), deadline, std::nullopt, {}}, out);
@@ -295,6 +318,10 @@ void LayoutElection::handle_message(Now now, const Origin& from, const LayoutCha
     return refuse(ErrorCode::invalid_argument, "the layout does not belong to this node's cluster");
   }
   if (next->parent != link_of(view_.layout())) {
+    if (view_.layout().has_feeds() && next->parent == link_of(without_feeds(view_.layout()))) {
+      return refuse(ErrorCode::invalid_argument,
+                    "this client is too old to administer a cluster with feeds; upgrade it");
+    }
     if (to_number(next->version) <= to_number(view_.version()) + 1) return waiting_.push_back(from);
     return refuse(ErrorCode::stale_layout, "this node has not received the current layout yet");
   }

@@ -43,6 +43,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
+#include "dynakv/protocol/membership/member_releases.h"
 #include "dynakv/protocol/membership/quorum_guard.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -58,6 +59,7 @@ class LayoutElection final : public Machine {
     const Membership& membership;
     Store& store;
     const ElectionOptions& options;
+    const MemberReleases& releases;
   };
   explicit LayoutElection(const Needs& needs)
       : identity_(needs.identity),
@@ -65,6 +67,7 @@ class LayoutElection final : public Machine {
         membership_(needs.membership),
         store_(needs.store),
         options_(needs.options),
+        releases_(needs.releases),
         guard_(needs.membership, needs.store) {}
 
   /// The layout that was chosen, in its byte form; once.
@@ -159,7 +162,9 @@ class LayoutElection final : public Machine {
   /// The layout changes further by itself.
   bool is_on_the_way() const;
   /// What the node wishes by itself, if that is to be proposed now.
-  std::optional<Layout> own_wish() const;
+  std::optional<Layout> own_wish(Instant now) const;
+  /// Whether the step would make feeds repeat keys or expire cursors, unless it comes later.
+  bool waits_for_feeds(Instant now, const Layout& step) const;
   /// It has agreed to a layout that nobody has told it of since.
   bool has_open_agreement() const { return said_.base == view_.digest() && !said_.layout.empty(); }
   /// When this node is to propose that one again: the others have their turns before and after.
@@ -188,6 +193,9 @@ class LayoutElection final : public Machine {
   const Membership& membership_;
   Store& store_;
   const ElectionOptions& options_;
+  const MemberReleases& releases_;
+  /// When this node adopted its layout, or started.
+  Instant adopted_at_;
   QuorumGuard guard_;
   std::optional<Deferred> deferred_;
   RequestIds ids_{Waiter::layout_election};

@@ -235,6 +235,17 @@ void serialize(Archive& ar, WriteRequest& v) {
 template <class Archive>
 void serialize(Archive& ar, WatchRequest& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), v.key_hash, v.layout, v.cancels);
+  if (has_version(ar, kFeedsSince)) ar(v.is_feed);
+}
+template <class Archive>
+void serialize(Archive& ar, FeedRequest& v) {
+  ar(v.member, v.time_left, bounded(v.bucket, kBucketNameBytesMax), v.layout, v.journal, v.offset,
+     v.bytes_max);
+}
+template <class Archive>
+void serialize(Archive& ar, FeedPage& v) {
+  ar(v.layout, v.journal, v.floor, v.end, bounded(v.entries, 3 * kFeedRecordBytesMax),
+     packed_flags(v.replaces, v.is_recovering, v.owns_nothing));
 }
 template <class Archive>
 void serialize(Archive& ar, WatchNotice& v) {
@@ -536,6 +547,7 @@ template <class Archive>
 void serialize(Archive& ar, HandoverRequest& v) {
   ar(v.layout, v.copies);
   if (has_version(ar, kHeldObjectsSince)) ar(v.objects);
+  if (has_version(ar, kFeedsSince)) ar(bounded(v.feed, kBucketNameBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, HandoverReply& v) {
@@ -622,6 +634,10 @@ void serialize(Archive& ar, DatabaseReplica& v) {
   ar(bounded(v.bucket, kBucketNameBytesMax), v.stamp, v.key_count, v.is_proposer, v.is_lagging);
 }
 template <class Archive>
+void serialize(Archive& ar, JournalState& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), v.floor, v.end, v.oldest_ms);
+}
+template <class Archive>
 void serialize(Archive& ar, HotKey& v) {
   ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.per_minute);
 }
@@ -636,6 +652,7 @@ void serialize(Archive& ar, StatusReply& v) {
   if (v.has_report) ar(v.report);
   ar(v.has_activity, v.activity.databases, v.activity.hot_keys, v.symptom, v.activity.large_keys,
      v.activity.users, v.activity.buckets);
+  if (has_version(ar, kFeedsSince)) ar(v.activity.journals);
 }
 template <class Archive>
 void serialize(Archive& ar, MemberState& v) {

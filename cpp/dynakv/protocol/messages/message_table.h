@@ -114,6 +114,8 @@ enum class TooLarge : std::uint8_t {
   X(HealthReport,         96, 13, nodes,             fits)                  \
   X(TransferNotice,       97, 13, clients_and_nodes, fits)                  \
   X(WriteNotice,          98, 13, nodes,             fits)                  \
+  X(FeedRequest,          99, 14, clients_and_nodes, fails_request)         \
+  X(FeedPage,            100, 14, nodes,             becomes_error_reply)   \
   X(GossipDigest,         64, 13, nodes,             fits)                  \
   X(GossipDelta,          65, 13, nodes,             fits)
 // clang-format on

@@ -12,6 +12,7 @@
 #include "dynakv/protocol/messages/body.h"
 #include "dynakv/protocol/messages/client/context_scope.h"
 #include "dynakv/protocol/messages/client/error_reply.h"
+#include "dynakv/protocol/messages/client/feed_messages.h"
 #include "dynakv/protocol/messages/client/get_reply.h"
 #include "dynakv/protocol/messages/client/get_request.h"
 #include "dynakv/protocol/messages/client/item_range_messages.h"

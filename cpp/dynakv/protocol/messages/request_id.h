@@ -40,6 +40,7 @@ enum class Waiter : std::uint8_t {
   lag_check = 26,
   health_monitor = 27,
   clock_keeper = 28,
+  feed_lister = 29,
 };
 
 class RequestIds {

@@ -38,6 +38,7 @@ struct RightsByMessage {
   NeededRight operator()(const ItemRangeRequest& request) const {
     return {Right::read, request.head.bucket};
   }
+  NeededRight operator()(const FeedRequest& request) const { return {Right::read, request.bucket}; }
   NeededRight operator()(const WatchRequest& request) const {
     return {Right::read, request.bucket};
   }

@@ -306,6 +306,13 @@ void Handover::send_copy(const NodeId& to, Transfers::value_type& transfer, Outb
           {copy.bucket, copy.key, view_.stamp()}, std::move(*object), {}, identity_.progress()});
 }
 
+bool Handover::vouches_for(BytesView feed, const SlotCopies& copies) const {
+  const auto slot = static_cast<Slot>(copies.slot);
+  // A slot without objects has no digest.
+  return objects_.journals() != nullptr && objects_.journals()->vouches_for(feed, slot) &&
+         trees_.is_sure(slot) && trees_.sure_digests_of(slot)[copies.n] == copies.digest;
+}
+
 void Handover::handle_message(Now, const Origin& from, const HandoverRequest& request,
                               Outbox& out) {
   // The asker counts only owners, and both have the same layout.
@@ -313,7 +320,9 @@ void Handover::handle_message(Now, const Origin& from, const HandoverRequest& re
   for (std::size_t i = 0; i < request.copies.size(); ++i) {
     const SlotCopies& copies = request.copies[i];
     if (copies.slot >= kSlotCount || i > std::numeric_limits<std::uint16_t>::max()) break;
-    if (owns(copies.slot, copies.n) && has_copies(trees_, copies)) {
+    const bool is_held =
+        request.feed.empty() ? has_copies(trees_, copies) : vouches_for(request.feed, copies);
+    if (owns(copies.slot, copies.n) && is_held) {
       reply.held.push_back(static_cast<std::uint16_t>(i));
     }
   }

@@ -93,6 +93,8 @@ class Handover final : public Machine {
   }
 
  private:
+  /// Whether an owner with these copies need not list them in its journal (FeedLister).
+  bool vouches_for(BytesView feed, const SlotCopies& copies) const;
   /// A copy on its way to the owners.
   struct Transfer {
     Bytes bucket;

@@ -6,6 +6,7 @@
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/domain/object/typed_value.h"
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/feed_canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/client/context_scope.h"
 #include "dynakv/protocol/storage/space_rule.h"
@@ -129,6 +130,11 @@ void ReapReplica::reap(const KeyRef& key, const ReapItem& item, const Bytes& own
   }
   if (!item.lives_on) {
     objects_.erase(key);
+    const bool had_expired_value = object && !object->siblings().empty();
+    if (had_expired_value && objects_.journals() != nullptr &&
+        !canary(FeedCanary::expiry_has_no_entry)) {
+      objects_.journals()->note_changed(key);
+    }
     ++counts_.reaped;
     if (counts_.tombstones > 0) --counts_.tombstones;
     return sometimes(Sometimes::tombstone_reaped);

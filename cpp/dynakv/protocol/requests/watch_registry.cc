@@ -15,8 +15,9 @@ void WatchRegistry::handle_message(Now, const NodeId& from, Message&& message, O
   remove(watch);
   if (request->cancels) return update_observer();
   if (const Status allowed = check(from, *request); allowed) {
-    by_client_[from][watch.request] =
-        by_key_hash_.emplace(request->key_hash, Registration{watch, std::move(request->bucket)});
+    const std::uint64_t hash = request->is_feed ? hash64(request->bucket) : request->key_hash;
+    by_client_[from][watch.request] = by_key_hash_.emplace(
+        hash, Registration{watch, std::move(request->bucket), request->is_feed});
     out.answer(watch, WatchNotice{.is_registered = true});
   } else {
     if (allowed.error().code == ErrorCode::overloaded) ++refused_count_;
@@ -53,6 +54,14 @@ void WatchRegistry::note_saved(const KeyRef& key) {
   for (auto [at, end] = by_key_hash_.equal_range(key.key_hash); at != end;) {
     const Registration& registration = (at++)->second;
     if (registration.bucket == key.bucket) remove(due_.emplace_back(registration.watch));
+  }
+}
+
+void WatchRegistry::note_appended(BytesView bucket) {
+  for (auto [at, end] = by_key_hash_.equal_range(hash64(bucket)); at != end;) {
+    const Registration& registration = (at++)->second;
+    if (registration.is_feed && registration.bucket == bucket)
+      remove(due_.emplace_back(registration.watch));
   }
 }
 

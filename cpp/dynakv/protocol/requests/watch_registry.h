@@ -28,6 +28,8 @@ class WatchRegistry final : public Machine {
   void flush(Outbox& out) {
     if (!due_.empty()) send_notices(out);
   }
+  /// The bucket's journal gets entries with this step.
+  void note_appended(BytesView bucket);
   /// One of the client's connections has ended, and notices may have been lost with it. Ends all
   /// its registrations, with notices if it has another connection.
   void end_all_of(const NodeId& client, bool is_connected);
@@ -42,6 +44,7 @@ class WatchRegistry final : public Machine {
   struct Registration {
     Origin watch;
     Bytes bucket;
+    bool is_feed = false;
   };
   using ByKeyHash = std::multimap<std::uint64_t, Registration>;
 

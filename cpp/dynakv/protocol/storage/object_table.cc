@@ -8,6 +8,7 @@
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
 #include "dynakv/protocol/config/canary.h"
+#include "dynakv/protocol/config/feed_canary.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/storage/space_rule.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -345,14 +346,18 @@ bool ObjectTable::is_mere_barrier(const Place& place, const ObjectOutline& objec
 void ObjectTable::save(Place& place, const NewObject& object) {
   const KeyRef& key = place.key;
   const BytesView encoded = object.encoded;
-  const bool is_reported = save_observer_ && !is_mere_barrier(place, object.outline);
+  const bool is_reported =
+      (save_observer_ || journals_ != nullptr) && !is_mere_barrier(place, object.outline);
   tombstones_.note(key.slot(), place.store_key, object.outline);
   needs_new_format_ = needs_new_format_ || object.outline.needs_new_format();
   count_change(place, encoded);
   const Hash128 digest = note_change(place, encoded);
   store_.put(Space::objects, place.store_key, encoded);
   if (is_reported) [[unlikely]] {
-    save_observer_(key);
+    if (save_observer_) save_observer_(key);
+    const bool is_omitted =
+        object.demand == Demand::rare && canary(FeedCanary::repairs_have_no_entries);
+    if (journals_ != nullptr && !is_omitted) journals_->note_saved(key, encoded, digest);
   }
   if (!unreadable_.empty()) unreadable_.erase(Bytes(place.store_key));
   if (place.recent == nullptr && object.demand == Demand::rare) return versions_.forget(key);

@@ -30,6 +30,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/storage/actor_table.h"
 #include "dynakv/protocol/storage/bucket_census.h"
+#include "dynakv/protocol/storage/change_journals.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
 #include "dynakv/protocol/storage/recent_objects.h"
@@ -137,11 +138,21 @@ class ObjectTable {
   /// remove only what no reader sees here. Nor is a strong tombstone that replaces nothing.
   using SaveObserver = std::function<void(const KeyRef& key)>;
   void set_save_observer(SaveObserver observer) { save_observer_ = std::move(observer); }
+  /// The same changes go into these journals; null while no bucket has a feed.
+  void set_journals(ChangeJournals* journals) { journals_ = journals; }
+  ChangeJournals* journals() const { return journals_; }
   /// For a change that no reader sees.
   void save_unobserved(const KeyRef& key, const ObjectOutline& object, BytesView encoded) {
     SaveObserver observer = std::exchange(save_observer_, nullptr);
-    save(key, object, encoded);
+    Place place = find(key);
+    save_unjournaled(place, object, encoded);
     save_observer_ = std::move(observer);
+  }
+  /// For a change that leaves the value as it is.
+  void save_unjournaled(Place& place, const ObjectOutline& object, BytesView encoded) {
+    ChangeJournals* journals = std::exchange(journals_, nullptr);
+    save(place, object, encoded);
+    journals_ = journals;
   }
 
   /// The object, if it is in memory: null says nothing. Valid until another one is read or saved.
@@ -243,6 +254,7 @@ class ObjectTable {
   RecentWrites recent_writes_;
   StrongMerge strong_merge_;
   SaveObserver save_observer_;
+  ChangeJournals* journals_ = nullptr;
   Bytes store_key_;
   /// Slots that a scan made incomplete, and those that it could not read after a recovery either.
   SlotSet damaged_;

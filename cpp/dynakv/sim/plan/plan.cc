@@ -468,6 +468,11 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
     plan.watcher_count = 6;
     plan.simulation.network.orders_simultaneous = true;
   }
+  plan.has_feeds = plan.simulation.wire_versions.empty() &&
+                   random.stream("feeds").chance(limits.feeds_percent, 100);
+  if (plan.has_feeds && plan.simulation.network.model == NetworkModel::stream) {
+    plan.simulation.network.orders_simultaneous = true;
+  }
   plan.simulation.clients_are_told =
       !random.stream("told").chance(limits.untold_clients_percent, 100);
   plan.simulation.protocol.anti_entropy.is_on =
@@ -530,7 +535,8 @@ std::string describe_setup(const Plan& plan) {
          (plan.clears.empty() ? "" : " clears=" + std::to_string(plan.clears.size())) +
          (plan.typed_operation_count > 0 ? " data types" : "") +
          (plan.strong_operation_count > 0 ? " strong buckets" : "") +
-         (plan.watcher_count > 0 ? " watchers" : "") + (plan.has_frontends() ? " front ends" : "") +
+         (plan.watcher_count > 0 ? " watchers" : "") + (plan.has_feeds ? " feeds" : "") +
+         (plan.has_frontends() ? " front ends" : "") +
          (plan.scans.empty() ? "" : " scans=" + std::to_string(plan.scans.size())) +
          (plan.collection_count == 0 ? "" : " ranges=" + std::to_string(plan.ranges.size())) +
          (plan.exceeds_loss_budget ? " beyond the loss budget" : "") + odd;

@@ -12,6 +12,7 @@
 #include "dynakv/sim/faults/layout_changer.h"
 #include "dynakv/sim/plan/perturbations.h"
 #include "dynakv/sim/workloads/bucket_clearer.h"
+#include "dynakv/sim/workloads/feed_workload.h"
 #include "dynakv/sim/workloads/frontend_workload.h"
 #include "dynakv/sim/workloads/range_reader.h"
 #include "dynakv/sim/workloads/scan_checker.h"
@@ -82,12 +83,18 @@ SimulationOptions with_typed_buckets(const Plan& plan) {
   return options;
 }
 
+SimulationOptions options_of(const Plan& plan) {
+  SimulationOptions options = with_typed_buckets(plan);
+  add_feeds(plan, options);
+  return options;
+}
+
 class Run {
  public:
   explicit Run(const Plan& plan)
       : plan_(as_perturbed(plan)),
         points_before_(point_counts()),
-        simulation_(with_typed_buckets(plan_)),
+        simulation_(options_of(plan_)),
         oracle_(simulation_, plan_),
         faults_(plan_, simulation_, oracle_),
         hostile_(plan_, simulation_),
@@ -98,7 +105,8 @@ class Run {
         strong_(plan_, simulation_, oracle_),
         scans_(plan_, simulation_, oracle_),
         ranges_(plan_, simulation_, oracle_),
-        watchers_(plan_, simulation_, oracle_) {
+        watchers_(plan_, simulation_, oracle_),
+        feeds_(plan_, simulation_, oracle_) {
     for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
     if (plan_.has_frontends()) frontends_ = plan_.frontends(plan_, simulation_, oracle_);
   }
@@ -140,6 +148,7 @@ class Run {
   ScanChecker scans_;
   RangeReader ranges_;
   Watchers watchers_;
+  FeedWorkload feeds_;
   /// Null in most runs.
   std::unique_ptr<FrontendWorkload> frontends_;
   std::vector<SimKey> keys_;
@@ -153,9 +162,12 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
   simulation_.on_reply = [this](int, const Reply& reply) {
     const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || clears_.take(reply) ||
                                typed_.take(reply) || strong_.take(reply) || scans_.take(reply) ||
-                               ranges_.take(reply) || watchers_.take(reply) ||
+                               ranges_.take(reply) || watchers_.take(reply) || feeds_.take(reply) ||
                                questions_.erase(reply.operation) != 0;
     if (!is_of_another) oracle_.reply_came(reply);
+  };
+  simulation_.on_woken = [this](WatchId watch) {
+    if (!feeds_.wake(watch)) watchers_.wake(watch);
   };
   simulation_.on_end = [this](int node, ProcessEnd how) {
     oracle_.process_ended(node, how);
@@ -226,6 +238,7 @@ void Run::check_all_buckets() {
   let_rounds_end();
   oracle_.check_settled();
   watchers_.check_end();
+  feeds_.check_notices();
   final_reads();
   kinds_.check_end();
   clears_.read_at_end();
@@ -237,6 +250,7 @@ void Run::check_all_buckets() {
   oracle_.check_reaped();
   typed_.check_reaped();
   strong_.check_reaped();
+  feeds_.check_end();
   oracle_.check_end();
 }
 
@@ -245,12 +259,14 @@ void Run::check_strong_buckets() {
   let_moves_end();
   strong_.let_requests_end();
   watchers_.check_end();
+  feeds_.check_notices();
   if (frontends_) {
     frontends_->drain();
     frontends_->check_end();
   }
   strong_.check_end([this] { return !frontends_ || frontends_->delete_all(); });
   if (plan_.seed % kStrongReapEvery == 0) strong_.check_reaped();
+  feeds_.check_end();
 }
 
 void Run::schedule() {
@@ -267,6 +283,7 @@ void Run::schedule() {
   scans_.schedule();
   ranges_.schedule();
   watchers_.schedule();
+  feeds_.schedule();
   if (frontends_) frontends_->schedule();
 }
 

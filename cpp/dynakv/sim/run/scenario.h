@@ -101,5 +101,7 @@ std::vector<Violation> check_reaping_rate(std::uint64_t seed);
 std::vector<Violation> check_one_winner(std::uint64_t seed);
 /// I49: during a long outage and on a full disk, expired values free their space.
 std::vector<Violation> check_expired_space(std::uint64_t seed);
+/// I50: after a schedule of feed_schedules.h with further events, a consumer has the bucket.
+std::vector<Violation> check_feed(std::uint64_t seed);
 
 }  // namespace dynakv

@@ -38,7 +38,6 @@ Object shortened(Object object) {
 }  // namespace
 
 void Watchers::schedule() {
-  simulation_.on_woken = [this](WatchId id) { read(watchers_.at(id)); };
   for (int i = 0; i < plan_.watcher_count; ++i) {
     const auto number = static_cast<std::uint64_t>(i);
     Random random = Random(plan_.seed).stream("watcher", number);

@@ -24,6 +24,7 @@ class Watchers {
   void schedule();
   /// True if the reply is that of one of its reads.
   bool take(const Reply& reply);
+  void wake(WatchId watch) { read(watchers_.at(watch)); }
   /// When everything has healed. It ends the watches.
   void check_end();
 

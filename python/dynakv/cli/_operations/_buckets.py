@@ -63,6 +63,14 @@ _Repair = Annotated[
         help="Read repair mode: off, background (after the reply) or blocking (before the reply).",
     ),
 ]
+_Feed = Annotated[
+    str | None,
+    typer.Option(
+        "--feed",
+        metavar="SIZE",
+        help="Size of the change feed's journal on each node, from 1MiB to 64GiB, or off.",
+    ),
+]
 _Yes = Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")]
 _Force = Annotated[
     bool,
@@ -128,6 +136,7 @@ def create(
             help="Keep a strong bucket in one partition, so that transactions can span its keys.",
         ),
     ] = False,
+    feed: _Feed = None,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 10.0,
     as_json: Json = False,
@@ -138,7 +147,7 @@ def create(
     the bucket has no keys.
     """
     changes = _given(n=n, r=r, w=w, conflict=conflict, sloppy=sloppy, read_repair=read_repair)
-    changes |= _given(single_partition=single_partition or None)
+    changes |= _given(single_partition=single_partition or None, feed=feed)
     with connect(at, timeout) as client:
         layout = client.admin.create_bucket(bucket, exist_ok=False, timeout=timeout, **changes)
         _warn_about_n(layout, n)
@@ -155,6 +164,7 @@ def change(
     sloppy: _Sloppy = None,
     read_repair: _Repair = None,
     *,
+    feed: _Feed = None,
     force: _Overfill = False,
     at: At = "127.0.0.1:7400",
     timeout: Timeout = 10.0,
@@ -164,7 +174,7 @@ def change(
 
     A change of --n moves data in the background; follow its progress with dynakv cluster wait.
     """
-    changes = _given(n=n, r=r, w=w, sloppy=sloppy, read_repair=read_repair)
+    changes = _given(n=n, r=r, w=w, sloppy=sloppy, read_repair=read_repair, feed=feed)
     with connect(at, timeout) as client:
         layout = client.admin.set_bucket(bucket, force=force, timeout=timeout, **changes)
         _warn_about_n(layout, n)
@@ -352,10 +362,14 @@ def _print(
         [name, *_property_cells(layout, name.encode() if name in buckets else b"")]
         for name in sorted({*buckets, *(stats or ())})
     ]
+    defaults = ["(all others)", *_property_cells(layout, b"")]
+    if feeds := {name: has["feed"] for name, has in buckets.items() if "feed" in has}:
+        columns.append(">feed")
+        for row in (*rows, defaults):
+            row.append(feeds.get(row[0], "off"))
     if stats:
         columns += [">keys", ">size", ">tombstones", ">siblings"]
         rows = [[*row, *_size_cells(stats.get(row[0]))] for row in rows]
-    defaults = ["(all others)", *_property_cells(layout, b"")]
     print_table(columns, [*rows, defaults + (_size_cells(None) if stats else [])])
 
 

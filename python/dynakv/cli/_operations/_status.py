@@ -183,6 +183,21 @@ def _print_databases(databases: Sequence[dynakv.DatabaseStatus], unasked: set[st
         _print_fitted(["strong database", "proposer", ">keys", "owners", "lagging"], rows)
 
 
+def _print_journals(layout: dynakv.Layout, journals: Sequence[dynakv.JournalStatus]) -> None:
+    rows = [
+        [
+            it.bucket,
+            it.node,
+            readable_size(it.size),
+            layout.properties(it.bucket.encode()).get("feed", "off"),
+            f"{it.oldest_at:%Y-%m-%d %H:%M:%S} UTC" if it.oldest_at else "-",
+        ]
+        for it in journals
+    ]
+    if rows:
+        _print_fitted(["feed", "node", ">journal", ">limit", "reaches back to"], rows)
+
+
 def _print_verdict(
     layout: dynakv.Layout, nodes: list[dynakv.NodeStatus], *, has_warnings: bool
 ) -> None:
@@ -220,17 +235,17 @@ def _copies_left(
 def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json = False) -> None:
     """Say whether the cluster is healthy, and show the state of each node.
 
-    The output also reports sick nodes, strong databases, pending hints, the lag of datacenters,
-    disk use, corrupt files, wrong clocks, membership changes in progress, under-replicated slots,
-    and settings that differ between members or from the cluster's.
+    The output also reports sick nodes, strong databases, feeds, pending hints, the lag of
+    datacenters, disk use, corrupt files, wrong clocks, membership changes in progress,
+    under-replicated slots, and settings that differ between members or from the cluster's.
     """
     with connect(at, timeout) as client:
         nodes = sorted(client.admin.status(timeout=timeout), key=lambda node: by_name(node.name))
         layout = client.layout
-        has_databases = any(
-            layout.properties(name.encode()).get("single_partition") for name in layout.buckets
-        )
-        databases = client.admin.activity(timeout=timeout).databases if has_databases else ()
+        properties = [layout.properties(name.encode()) for name in layout.buckets]
+        activity = dynakv.Activity((), ())
+        if any("single_partition" in each or "feed" in each for each in properties):
+            activity = client.admin.activity(timeout=timeout)
     version = layout.version
     copies = _copies_left(layout, nodes)
     up = sum(node.state == "up" or node.seen_by_peers for node in nodes)
@@ -255,7 +270,11 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         others = [asdict(peer) for peer in _others(nodes)]
         data = {"layout_version": version, "up": up, "members": members, "non_members": others}
         change = {"stage": layout.stage, "moves_left": pending}
-        data["databases"] = [asdict(database) for database in databases]
+        data["databases"] = [asdict(database) for database in activity.databases]
+        data["journals"] = [
+            asdict(it) | {"oldest_at": it.oldest_at and it.oldest_at.isoformat()}
+            for it in activity.journals
+        ]
         data["datacenter_lag"] = {name: it._asdict() for name, it in datacenter_lags(nodes).items()}
         warnings = [warning for warning in map(space_warning, nodes) if warning] + differing
         print_data(data | {"copies_left": copies, **change, "warnings": warnings})
@@ -263,7 +282,8 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     _print_verdict(layout, nodes, has_warnings=bool(differing))
     _print_nodes(nodes)
     _print_disks(nodes)
-    _print_databases(databases, {node.name for node in nodes if node.seen_by_peers})
+    _print_databases(activity.databases, {node.name for node in nodes if node.seen_by_peers})
+    _print_journals(layout, activity.journals)
     _print_summary(layout, nodes, pending)
     _print_front_ends(nodes)
     for warning in differing:

@@ -39,7 +39,7 @@ def _open_locked(partial: Path) -> Iterator[IO[bytes]]:
         except FileNotFoundError:
             is_ours = False
         if not is_ours:
-            raise OSError(errno.EBUSY, "another export is writing this file")
+            raise OSError(errno.EBUSY, "another process is writing this file")
         yield stream
 
 

@@ -29,6 +29,7 @@ const std::map<std::string_view, std::string_view> kNeeded = {{"Hello", ""},
                                                               {"ScanRequest", "read"},
                                                               {"ItemRangeRequest", "read"},
                                                               {"WatchRequest", "read"},
+                                                              {"FeedRequest", "read"},
                                                               {"BackupRequest", "admin"}};
 
 TEST(Rights, EachMessageOfAClientNeedsItsOwn) {

@@ -1,4 +1,4 @@
-// What a node reports of its strong databases and its busiest keys, users and buckets.
+// What a node reports of its strong databases, journals and busiest keys, users and buckets.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +22,16 @@ struct DatabaseReplica {
 
   /// The owner with the highest is the proposer.
   auto rank() const { return std::tuple(!is_lagging, is_proposer, stamp); }
+};
+
+/// One node's journal of a feed.
+struct JournalState {
+  Bytes bucket;
+  /// Its entries lie between these offsets.
+  std::uint64_t floor = 0;
+  std::uint64_t end = 0;
+  /// When the oldest was written; 0 if there is none.
+  std::int64_t oldest_ms = 0;
 };
 
 struct HotKey {
@@ -50,6 +60,7 @@ struct NodeActivity {
   /// For each minute.
   std::vector<Traffic> users;
   std::vector<Traffic> buckets;
+  std::vector<JournalState> journals;
 };
 
 }  // namespace dynakv

@@ -19,6 +19,8 @@ struct WatchRequest {
   LayoutVersion layout{};
   /// Only removes the registration, and is not answered.
   bool cancels = false;
+  /// It is for the next entry in the journal of the bucket's feed, whatever the key.
+  bool is_feed = false;
 };
 
 struct WatchNotice {

@@ -34,6 +34,8 @@ struct HandoverRequest {
   std::vector<SlotCopies> copies;
   /// In the order of their keys. An owner may also hold a later version.
   std::vector<ObjectVersion> objects;
+  /// Unless it is empty, an owner asks for the sake of this bucket's journal (FeedLister).
+  Bytes feed;
 };
 
 struct HandoverReply {

@@ -9,6 +9,7 @@
 #include "dynakv/domain/strong/lock_request.h"
 #include "dynakv/protocol/config/sometimes.h"
 #include "dynakv/protocol/messages/any_message.h"
+#include "dynakv/protocol/messages/client/feed_messages.h"
 #include "dynakv/protocol/messages/client/item_range_messages.h"
 #include "dynakv/protocol/messages/client/scan_messages.h"
 #include "dynakv/protocol/messages/client/write_request.h"
@@ -26,6 +27,7 @@ const Duration* time_left_of_relayed(const Body& request) {
   if (const auto* scan = get_if<ScanRequest>(&request)) return &scan->time_left;
   if (const auto* range = get_if<ItemRangeRequest>(&request)) return &range->head.time_left;
   if (const auto* change = get_if<LayoutChange>(&request)) return &change->time_left;
+  if (const auto* feed = get_if<FeedRequest>(&request)) return &feed->time_left;
   return nullptr;
 }
 
@@ -46,9 +48,11 @@ void Forwarder::handle_message(Now now, const NodeId& from, Message&& message, O
 }
 
 bool Forwarder::relays(const NodeId& from, const Body& request) const {
-  return time_left_of_relayed(request) != nullptr && peers_.has_layout() &&
-         !peers_.has_member(identity_.id()) && !peers_.has_member(from) &&
-         membership_.find(from) == nullptr;
+  if (time_left_of_relayed(request) == nullptr || !peers_.has_layout()) return false;
+  const auto* feed = get_if<FeedRequest>(&request);
+  const bool is_for_another =
+      feed != nullptr ? feed->member != identity_.id() : !peers_.has_member(identity_.id());
+  return is_for_another && !peers_.has_member(from) && membership_.find(from) == nullptr;
 }
 
 NodeId Forwarder::choose_member() const {
@@ -63,10 +67,14 @@ void Forwarder::relay(Now now, const Origin& client, Body request, Outbox& out) 
   DYNAKV_CHECK(time_left != nullptr);
   if (in_flight_.size() >= kRelayedCountMax) {
     return out.answer(client, refused(ErrorCode::overloaded,
-                                      "this node is not a member, and has too many requests in "
-                                      "flight at the members; try another node"));
+                                      "this node has too many requests in flight at other nodes; "
+                                      "try another node"));
   }
-  const NodeId member = choose_member();
+  const auto* feed = get_if<FeedRequest>(&request);
+  if (feed != nullptr && !(peers_.has_member(feed->member) && peers_.is_usable(feed->member))) {
+    return out.answer(client, refused(ErrorCode::no_nodes_available, "the member is down"));
+  }
+  const NodeId member = feed != nullptr ? feed->member : choose_member();
   if (member.is_nil()) {
     return out.answer(client, refused(ErrorCode::quorum_unavailable,
                                       "this node is not a member and cannot reach one; nothing was "

@@ -1,6 +1,7 @@
 // Passes a request for a key that this node does not own on to an owner, once, and passes the reply
 // back (DESIGN §6). The owner coordinates; this node adds nothing. A node that is not a member
 // likewise *relays* what only members can coordinate: scans, range reads and layout changes.
+// Any node relays a request for another member's journal.
 //
 // Invariant 1: each request gets exactly one reply, at its deadline at the latest. Invariant 2: a
 // request that was forwarded is never forwarded again (B10), unless its first owner delegates it,

@@ -36,9 +36,9 @@ bool MultiGetCoordinator::begin(const GetRequest& terms, Flight& flight) const {
   const QuorumSize r = r_of(terms, bucket);
   const ReadRepair repair = repair_of(terms, bucket);
   const auto required = r.resolve(bucket.n);
-  if (!required || r.is_by_datacenter() || repair == ReadRepair::blocking || terms.head.explain) {
-    return false;
-  }
+  if (!required || r.is_by_datacenter() || terms.head.explain) return false;
+  // A blocking repair has nothing to do if a majority has the object.
+  if (repair == ReadRepair::blocking && 2 * *required <= bucket.n) return false;
   const auto self = view_.ring().index_of(identity_.id());
   if (!self || view_.ring().has_datacenters()) return false;
   flight.self = *self;

@@ -106,6 +106,23 @@ Status PartitionStore::merge(const KeyRef& key, BytesView encoded) {
                                                  : store_if_newer(key, encoded);
 }
 
+namespace {
+
+/// The first read of each key after a layout change rewrites its record, and changes nothing.
+bool shows_same(const KeyRef& key, BytesView before, BytesView after) {
+  if (is_collection_head(key.bucket, key.key)) {
+    const auto one = view_head(before);
+    const auto other = view_head(after);
+    return one && other && one->effects.id == other->effects.id;
+  }
+  const auto one = decode_outline(before);
+  const auto other = decode_outline(after);
+  return one && other && one->has_data == other->has_data &&
+         version_in(one->context) == version_in(other->context);
+}
+
+}  // namespace
+
 Status PartitionStore::store_if_newer(const KeyRef& key, BytesView encoded) {
   const auto outline = decode_outline(encoded);
   if (!outline) return fail(outline.error());
@@ -120,7 +137,11 @@ Status PartitionStore::store_if_newer(const KeyRef& key, BytesView encoded) {
     uses_.objects.save(key, *outline, encoded);
   } else if (stamp_in(outline->context) > *stored) {
     items().note_change(place.store_key, *own, encoded);
-    uses_.objects.save(place, *outline, encoded);
+    if (uses_.objects.journals() != nullptr && shows_same(key, *own, encoded)) {
+      uses_.objects.save_unjournaled(place, *outline, encoded);
+    } else {
+      uses_.objects.save(place, *outline, encoded);
+    }
   }
   return {};
 }
