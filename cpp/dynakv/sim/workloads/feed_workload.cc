@@ -16,6 +16,7 @@ constexpr std::size_t kConsumerCountMax = 3;
 /// Above the IDs of the watchers.
 constexpr std::uint64_t kFirstConsumerWatch = 1000;
 constexpr Duration kNoticeTime = seconds(10);
+constexpr Duration kMendTime = seconds(60);
 constexpr Duration kCatchUpTimeMax = seconds(600);
 /// A read may repair a key, and the consumer then has another change to follow.
 constexpr int kComparisonCountMax = 5;
@@ -190,13 +191,15 @@ void FeedWorkload::check_copy(FeedConsumer& consumer) {
 }
 
 void FeedWorkload::check_end() {
-  const Layout* layout = simulation_.newest_layout();
-  if (layout == nullptr || oracle_.has_lasting_damage()) return;
+  if (consumers_.empty() || simulation_.newest_layout() == nullptr) return;
+  if (oracle_.has_lasting_damage()) return;
   for (FeedConsumer& consumer : consumers_) {
     const Bytes& bucket = consumer.setup().terms.bucket;
     if (simulation_.newest_layout()->properties_of(bucket).has_feed()) check_copy(consumer);
   }
   simulation_.run_until([this] { return pending_.empty(); }, kCatchUpTimeMax);
+  // These reads may be the first to meet a corrupt object, whose slot is then recovered.
+  if (plan_.has(FaultKind::damage)) simulation_.run_for(kMendTime);
 }
 
 }  // namespace dynakv
