@@ -154,7 +154,7 @@ def test_a_named_pipe_is_written_and_not_replaced(run_cli, file, key):
 def test_two_exports_do_not_share_a_file(run_cli, file, key):
     partial = file.with_name("all.jsonl.partial")
     with partial.open("w") as other, locked(partial, other.fileno()):
-        assert "another export" in run_cli("export", file, "--bucket", key, exits=2).stderr
+        assert "another process" in run_cli("export", file, "--bucket", key, exits=2).stderr
     assert file.read_text() == "yesterday\n"
 
 
