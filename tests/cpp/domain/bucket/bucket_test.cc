@@ -69,7 +69,7 @@ TEST(BucketProperties, EachRefusalSaysWhatToDo) {
   expect_advice(apply_properties({}, {{"quorum", "lax"}}).error(), "use 'sloppy' or 'strict'");
   expect_advice(apply_properties({}, {{"read_repair", "on"}}).error(), "'blocking'");
   expect_advice(apply_properties({}, {{"N", "3"}}).error(),
-                "use n, r, w, conflict, quorum, read_repair or");
+                "use n, r, w, conflict, quorum, read_repair, single_partition or feed");
 }
 
 TEST(BucketProperties, MustFitTheClusterAndEachOther) {
