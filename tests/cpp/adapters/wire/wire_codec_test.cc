@@ -307,7 +307,7 @@ TEST(WireCodec, WhoMayNotSendAMessageIsRefusedByItsHeaderAlone) {  // B49, I26
   }
   // Hello, Refusal, get, many gets, write, layout, its change, status, range, scan, item range,
   // backup, watch: a new one is added here with thought.
-  EXPECT_EQ(of_clients, 14u);
+  EXPECT_EQ(of_clients, 15u);
 }
 
 TEST(WireCodec, AFrameOverTheLimitIsRefusedByItsHeaderAlone) {
