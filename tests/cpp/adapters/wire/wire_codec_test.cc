@@ -306,7 +306,7 @@ TEST(WireCodec, WhoMayNotSendAMessageIsRefusedByItsHeaderAlone) {  // B49, I26
     of_clients += row.may_come_from(Sender::client) ? 1 : 0;
   }
   // Hello, Refusal, get, many gets, write, layout, its change, status, range, scan, item range,
-  // backup, watch: a new one is added here with thought.
+  // backup, watch, feed: a new one is added here with thought.
   EXPECT_EQ(of_clients, 15u);
 }
 

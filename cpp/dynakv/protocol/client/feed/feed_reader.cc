@@ -57,6 +57,12 @@ Result<FeedStep> FeedReader::next(Instant now, const Layout& layout) {
   }
   FeedStep step = std::move(ready_.front());
   if (!std::holds_alternative<FeedEnd>(step)) ready_.pop_front();
+  if (std::holds_alternative<FeedPause>(step)) {
+    // A wait uses up notices, also within a round. Only a later page shows their entries.
+    for (auto& [id, member] : members_) {
+      if (!member.is_missing()) member.forget_page();
+    }
+  }
   return step;
 }
 
