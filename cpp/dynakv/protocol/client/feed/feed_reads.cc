@@ -47,13 +47,16 @@ std::size_t FeedReads::add(const Hash128& name, bool is_item, BytesView key,
 bool FeedReads::resolve_without_read(FollowedMember::Entry& entry) const {
   if (entry.resolved_by != FollowedMember::Entry::kOpen) {
     entry.resolved_by = 0;  // by the round before
-  } else if (const auto at = counts_.find(entry.name); at != counts_.end()) {
-    entry.resolved_by = at->second;
-  } else if (const auto* last = memory_.find(entry.name);
-             last != nullptr && last->digest == entry.digest) {
-    entry.resolved_by = 0;
+    return true;
   }
-  return entry.resolved_by != FollowedMember::Entry::kOpen;
+  if (const auto at = counts_.find(entry.name); at != counts_.end()) {
+    entry.resolved_by = at->second;
+    return true;
+  }
+  const FeedMemory::Read* last = memory_.find(entry.name);
+  if (last == nullptr || last->digest != entry.digest) return false;
+  entry.resolved_by = 0;
+  return true;
 }
 
 std::vector<std::size_t> FeedReads::choose(Members& members,
