@@ -5,7 +5,8 @@ one after the other, and then with the earlier one again. Clients of both releas
 time, and no acknowledged write may be missing.
 Collections, data types, Redis keys, strong buckets and locks are written at each step and read
 through every node, and counters are incremented all the time. At the end, the cluster is upgraded
-again, and the earlier client reads records that have field stamps.
+again. The earlier client uses a bucket with a feed, and reads records that have field stamps. The
+earlier release refuses a directory with either.
 """
 
 from __future__ import annotations
@@ -25,7 +26,8 @@ from pathlib import Path
 import dynakv
 
 from tests.batches import outcomes_of
-from tests.releases import features, stamps, strong
+from tests.feed_copy import Copy
+from tests.releases import features, feeds, stamps, strong
 
 NAMES = ("n1", "n2", "n3")
 PATIENCE_S = 60.0
@@ -49,6 +51,18 @@ class Process:
         command += ["--data-dir", str(self._folder / self.name), "--resp", self.resp, *members]
         with (self._folder / f"{self.name}.log").open("ab") as log:
             self._process = subprocess.Popen(command, stdout=log, stderr=log, cwd=self._folder)
+
+    def is_refused_by(self, python: str) -> bool:
+        """Return whether that release refuses the directory, and run this one again."""
+        self.stop()
+        log = self._folder / f"{self.name}.log"
+        log.unlink()
+        self.start(python)
+        assert self._process
+        status, message = self._process.wait(PATIENCE_S), log.read_text().strip()
+        print(f"the earlier release on {self.name}: {message}")
+        self.start(sys.executable)
+        return status != 0 and "release" in message
 
     def stop(self) -> None:
         """Stop it as an operator would."""
@@ -207,22 +221,55 @@ def free_addresses(count: int) -> list[str]:
         return [f"127.0.0.1:{each.getsockname()[1]}" for each in held]
 
 
+def is_feed_refused(client: dynakv.Client) -> bool:
+    """Try to turn on a feed."""
+    try:
+        client.admin.set_bucket(feeds.BUCKET, feed="1MiB", timeout=PATIENCE_S)
+    except dynakv.ConfigError as error:
+        return "upgraded" in str(error)
+    return False
+
+
+def check_feed(client: dynakv.Client, node: Process, earlier: str) -> int:
+    """Follow the earlier client's writes, and downgrade a node afterwards; return the failures."""
+    failures = int(is_feed_refused(client))
+    copy = Copy(client.bucket(feeds.BUCKET))
+    copy.catch_up()
+    user = [earlier, "-m", "tests.releases.feeds", *(it.address for it in client.admin.status())]
+    failures += subprocess.run(user, check=False).returncode
+    failures += not node.is_refused_by(earlier)
+    wait_for_all(client)
+    copy.catch_up()
+    failures += sorted(copy.values) != sorted(feeds.KEYS)
+    version = client.admin.set_bucket(feeds.BUCKET, feed="off").version
+    while any(each.layout_version < version for each in client.admin.status()):
+        wait_for_all(client)
+    for python in (earlier, sys.executable):
+        node.stop()
+        node.start(python)
+        wait_for_all(client)
+    return failures
+
+
 def upgrade_to_stamps(client: dynakv.Client, nodes: list[Process], earlier: str) -> int:
-    """Upgrade for good. Records get stamps only with the last node; return the failures."""
+    """Upgrade for good. Stamps and feeds need the last node; return the failures."""
     failures = 0
     for node in nodes:
         node.stop()
         if node is nodes[-1]:
             failures += stamps.write(client, "beside a stopped node")
+            failures += not is_feed_refused(client)
         node.start(sys.executable)
         wait_for_all(client)
+    failures += check_feed(client, nodes[0], earlier)
     deadline = time.monotonic() + PATIENCE_S
     keys = (f"k{number}" for number in itertools.count())
     while not all(stamps.write(client, key) for key in itertools.islice(keys, 10)):
         if time.monotonic() > deadline:
             raise SystemExit("the upgraded cluster stores no stamps")
     reader = [earlier, "-m", "tests.releases.stamps", *(it.address for it in client.admin.status())]
-    return failures + subprocess.run(reader, check=False).returncode
+    failures += subprocess.run(reader, check=False).returncode
+    return failures + (not nodes[0].is_refused_by(earlier))
 
 
 def main() -> int:

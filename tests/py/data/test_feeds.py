@@ -2,6 +2,7 @@
 
 import asyncio
 import pickle
+import shutil
 import threading
 
 import dynakv
@@ -332,3 +333,22 @@ def test_a_cursor_outlasts_a_restart_of_all_nodes_and_a_backup_keeps_the_feed(tm
         client = fresh.client()
         client.admin.restore(tmp_path / "one")
         assert client.bucket("b").properties.feed == "3MiB"
+
+
+def test_a_cursor_expires_when_the_nodes_start_from_snapshots(tmp_path):
+    live, restored = tmp_path / "live", tmp_path / "restored"
+    with dynakv.LocalCluster(3, data_dir=live, buckets={"b": {"feed": "1MiB"}}) as cluster:
+        client = cluster.client()
+        copy = Copy(client.bucket("b"))
+        copy.bucket.put("saved", b"", w="all")
+        snapshots = client.admin.backup("one")
+        copy.bucket.put("lost", b"", w="all")
+        copy.catch_up()
+    for name, path in snapshots.items():
+        shutil.copytree(path, restored / name)
+    shutil.copy(live / "cluster.json", restored)
+    with dynakv.LocalCluster(3, data_dir=restored, accept_backup=True) as cluster:
+        copy.bucket = cluster.client().bucket("b")
+        copy.bucket.put("ours", b"", w="all", timeout=30)
+        copy.catch_up(restart=True, timeout=30)
+    assert (sorted(copy.values), copy.resets) == ([b"ours", b"saved"], 2)
