@@ -713,3 +713,19 @@ def test_bench_measures_each_workload(cli: Cli) -> None:
     }
     assert all(row["per_second"] > 0 and row["failed"] == 0 for row in rows)
     assert cli.run("bench", "e").exit_code == USAGE
+
+
+def test_a_stop_signal_at_any_point_of_a_wait_is_noticed(run_python):
+    script = """
+import signal, sys
+from dynakv.cli._shared._service import told_to_stop
+
+with told_to_stop() as stop:
+    assert not stop.wait(0)
+    sys.setprofile(lambda *_: signal.raise_signal(signal.SIGTERM))
+    is_stopped = stop.wait(10)
+    sys.setprofile(None)
+    assert is_stopped and stop.wait(0)
+"""
+    done = run_python(script)
+    assert done.returncode == 0, done.stderr

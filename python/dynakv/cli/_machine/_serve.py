@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import threading
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -28,7 +27,12 @@ from dynakv.cli._machine._node_settings import (
 from dynakv.cli._shared._errors import reports_errors
 from dynakv.cli._shared._options import Certificate, Json
 from dynakv.cli._shared._output import print_data, say, unheard_is_fine
-from dynakv.cli._shared._service import LOOK_EVERY_S, tell_service_manager, told_to_stop
+from dynakv.cli._shared._service import (
+    LOOK_EVERY_S,
+    StopSignals,
+    tell_service_manager,
+    told_to_stop,
+)
 
 __all__ = ["serve"]
 
@@ -368,7 +372,7 @@ def serve(
                 raise node.failure
 
 
-def _watch(nodes: list[dynakv.Node], stop: threading.Event, announce: Callable[[], None]) -> None:
+def _watch(nodes: list[dynakv.Node], stop: StopSignals, announce: Callable[[], None]) -> None:
     """Return when the nodes are told to stop, one has failed, or all have left the cluster."""
 
     def go_on() -> bool:

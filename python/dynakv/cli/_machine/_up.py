@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from pathlib import Path
 from typing import Annotated, Literal
 
@@ -16,7 +15,7 @@ from dynakv.cli._machine._node_settings import (
 from dynakv.cli._shared._errors import FAILED, reports_errors
 from dynakv.cli._shared._options import Json
 from dynakv.cli._shared._output import print_data, print_table, say, unheard_is_fine
-from dynakv.cli._shared._service import LOOK_EVERY_S, told_to_stop
+from dynakv.cli._shared._service import LOOK_EVERY_S, StopSignals, told_to_stop
 
 __all__ = ["up"]
 
@@ -126,7 +125,7 @@ def up(
         say("all nodes stopped")
 
 
-def _have_left(cluster: dynakv.LocalCluster, names: set[str], stop: threading.Event) -> bool:
+def _have_left(cluster: dynakv.LocalCluster, names: set[str], stop: StopSignals) -> bool:
     """Return whether nodes that ended are no members any more; the others hear that soon after."""
     for _ in range(round(_NEWS_S / LOOK_EVERY_S)):
         if not any(cluster.running):

@@ -3,26 +3,45 @@
 from __future__ import annotations
 
 import os
+import queue
 import signal
 import socket
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-__all__ = ["LOOK_EVERY_S", "tell_service_manager", "told_to_stop"]
+__all__ = ["LOOK_EVERY_S", "StopSignals", "tell_service_manager", "told_to_stop"]
 
 
 LOOK_EVERY_S = 0.2
 
 
+class StopSignals:
+    """Unlike a `threading.Event`, it can be set by a handler that has interrupted its own wait."""
+
+    def __init__(self) -> None:
+        self._received: queue.SimpleQueue[None] = queue.SimpleQueue()
+
+    def note(self, *_: object) -> None:
+        """Handle a signal."""
+        self._received.put(None)
+
+    def wait(self, seconds: float) -> bool:
+        """Return whether a signal has come, or comes within this time."""
+        try:
+            self._received.put(self._received.get(timeout=seconds))
+        except queue.Empty:
+            return False
+        return True
+
+
 @contextmanager
-def told_to_stop() -> Iterator[threading.Event]:
-    """Give an event that Ctrl-C and SIGTERM set; the old handlers come back afterwards."""
-    event = threading.Event()
+def told_to_stop() -> Iterator[StopSignals]:
+    """Receive Ctrl-C and SIGTERM; the old handlers come back afterwards."""
+    stop = StopSignals()
     signals = (signal.SIGINT, signal.SIGTERM)
-    before = [signal.signal(number, lambda *_: event.set()) for number in signals]
+    before = [signal.signal(number, stop.note) for number in signals]
     try:
-        yield event
+        yield stop
     finally:
         for number, handler in zip(signals, before, strict=True):
             signal.signal(number, handler)
