@@ -337,7 +337,8 @@ def test_a_cursor_outlasts_a_restart_of_all_nodes_and_a_backup_keeps_the_feed(tm
 
 def test_a_cursor_expires_when_the_nodes_start_from_snapshots(tmp_path):
     live, restored = tmp_path / "live", tmp_path / "restored"
-    with dynakv.LocalCluster(3, data_dir=live, buckets={"b": {"feed": "1MiB"}}) as cluster:
+    buckets = {"b": {"feed": "1MiB"}}
+    with dynakv.LocalCluster(3, data_dir=live, buckets=buckets) as cluster:
         client = cluster.client()
         copy = Copy(client.bucket("b"))
         copy.bucket.put("saved", b"", w="all")
@@ -347,7 +348,7 @@ def test_a_cursor_expires_when_the_nodes_start_from_snapshots(tmp_path):
     for name, path in snapshots.items():
         shutil.copytree(path, restored / name)
     shutil.copy(live / "cluster.json", restored)
-    with dynakv.LocalCluster(3, data_dir=restored, accept_backup=True) as cluster:
+    with dynakv.LocalCluster(3, data_dir=restored, buckets=buckets, accept_backup=True) as cluster:
         copy.bucket = cluster.client().bucket("b")
         copy.bucket.put("ours", b"", w="all", timeout=30)
         copy.catch_up(restart=True, timeout=30)
