@@ -21,7 +21,7 @@ class StopSignals:
     def __init__(self) -> None:
         self._received: queue.SimpleQueue[None] = queue.SimpleQueue()
 
-    def note(self, *_: object) -> None:
+    def set(self, *_: object) -> None:
         """Handle a signal."""
         self._received.put(None)
 
@@ -39,7 +39,7 @@ def told_to_stop() -> Iterator[StopSignals]:
     """Receive Ctrl-C and SIGTERM; the old handlers come back afterwards."""
     stop = StopSignals()
     signals = (signal.SIGINT, signal.SIGTERM)
-    before = [signal.signal(number, stop.note) for number in signals]
+    before = [signal.signal(number, stop.set) for number in signals]
     try:
         yield stop
     finally:
