@@ -14,6 +14,7 @@
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/layout/slot_moves.h"
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/feed_journal.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/run/scenario.h"
