@@ -252,7 +252,7 @@ def check_feed(client: dynakv.Client, node: Process, earlier: str) -> int:
 
 
 def upgrade_to_stamps(client: dynakv.Client, nodes: list[Process], earlier: str) -> int:
-    """Upgrade for good. Stamps and feeds need the last node; return the failures."""
+    """Upgrade permanently. Stamps and feeds need the last node; return the failures."""
     failures = 0
     for node in nodes:
         node.stop()

@@ -119,7 +119,8 @@ class FeedScheduleRun {
   }
 
   bool write(const std::string& event, const Nodes& nodes) {
-    if (event == "lone" || event == "beside") {
+    // Consensus leaves no write on a single owner.
+    if ((event == "lone" || event == "beside") && bucket_ != Scenario::kStrong) {
       planted_ = written_;
       planted_.put(event == "lone" ? written_.context() : Context(),
                    {ActorId{0x5eed0000 + ++write_count_}, 1}, {std::to_string(write_count_)});

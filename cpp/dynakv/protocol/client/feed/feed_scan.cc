@@ -51,20 +51,26 @@ std::vector<AnyOperation> FeedScan::requests(const OperationOptions& options) co
 }
 
 Status FeedScan::take(std::span<Reply> replies) {
+  Status status;
   std::vector<Found> items;
+  // What has succeeded is kept, or an overloaded node that always refuses one would stop the scan.
   for (std::size_t i = 0; i < replies.size(); ++i) {
     Body& outcome = replies[i].outcome;
-    if (const auto* error = get_if<ErrorReply>(&outcome)) return fail(error->error);
-    if (auto* page = get_if<ScanReply>(&outcome)) {
+    if (const auto* error = get_if<ErrorReply>(&outcome)) {
+      if (found_.empty()) return fail(error->error);
+      if (status) status = fail(error->error);
+      items.push_back(found_[i]);
+    } else if (auto* page = get_if<ScanReply>(&outcome)) {
       take_page(*page);
       return {};
+    } else {
+      std::ranges::move(items_of(found_[i], get_as<ItemRangeReply>(outcome)),
+                        std::back_inserter(items));
     }
-    std::ranges::move(items_of(found_[i], get_as<ItemRangeReply>(outcome)),
-                      std::back_inserter(items));
   }
   found_.erase(found_.begin(), found_.begin() + static_cast<std::ptrdiff_t>(replies.size()));
   found_.insert(found_.begin(), items.begin(), items.end());
-  return {};
+  return status;
 }
 
 void FeedScan::take_page(ScanReply& page) {
