@@ -16,8 +16,6 @@
 namespace dynakv {
 namespace {
 
-constexpr Duration kFeedPatience = seconds(30);
-
 constexpr TimerId kElectionTimer{TimerKind::layout_election, 0};
 constexpr TimerId kDeferredChangeTimer{TimerKind::layout_election, 1};
 constexpr TimerId kSpreadTimer{TimerKind::layout_election, 2};
@@ -46,17 +44,6 @@ Ballot read_ballot(ByteReader& in) {
   ballot.proposer.high = in.fixed<std::uint64_t>();
   ballot.proposer.low = in.fixed<std::uint64_t>();
   return ballot;
-}
-
-/// The step removes an idle member that is up while fewer than N owners are. It is the only node
-/// that could replace one that is declared dead, so it stays until the owners are back.
-bool removes_needed_spare(const ClusterView& view, const NodeId& self, const Layout& next) {
-  const Layout& layout = view.layout();
-  const auto is_up = [&](const NodeId& id) { return id == self || view.is_usable(id); };
-  const auto staying_up =
-      std::ranges::count_if(next.members, [&](const Member& member) { return is_up(member.id); });
-  return staying_up < layout.copies_max() &&
-         std::ranges::any_of(missing_members(layout, next), is_up);
 }
 
 }  // namespace
@@ -120,7 +107,7 @@ Bytes LayoutElection::agreed_layout() const {
 void LayoutElection::handle_new_layout(Now now, const LayoutNews& news, Outbox& out) {
   guard_.follow(view_.layout(), news.has_new_quorums);
   heard_ = {};
-  adopted_at_ = now.steady;
+  steps_.note_new_layout(now.steady);
   if (proposal_) {
     if (proposal_->wish.client) {
       spreading_.push_back(*proposal_->wish.client);
@@ -213,34 +200,7 @@ std::optional<Layout> LayoutElection::own_wish(Instant now) const {
     sometimes(Sometimes::votes_forgotten);
     return with_life(layout, identity_.id(), identity_.incarnation());
   }
-  const auto first =
-      std::find_if(layout.members.begin(), layout.members.end(), [this](const Member& member) {
-        return member.id == identity_.id() || view_.is_usable(member.id);
-      });
-  if (first->id != identity_.id()) return std::nullopt;
-  auto step = due_step(layout, [this](const NodeId& id) {
-    const MemberState* state = membership_.find(id);
-    if (state == nullptr) return MemberProgress{};
-    return MemberProgress{state->layout, state->ready && !state->recovering, !state->has_leftovers,
-                          state->has_left()};
-  });
-  if (step && removes_needed_spare(view_, identity_.id(), *step)) return std::nullopt;
-  if (step && layout.has_feeds() && waits_for_feeds(now, *step)) return std::nullopt;
-  return step;
-}
-
-bool LayoutElection::waits_for_feeds(Instant now, const Layout& step) const {
-  const Layout& layout = view_.layout();
-  if (now - adopted_at_ >= kFeedPatience) return false;
-  // Readers must see that a member owns nothing before it goes.
-  if (step.members.size() < layout.members.size()) return true;
-  return layout.move.stage == MoveStage::switched &&
-         std::ranges::any_of(layout.members, [&](const Member& member) {
-           const MemberState* state = membership_.find(member.id);
-           const bool is_there = member.id == identity_.id() || view_.is_usable(member.id);
-           return is_there && state != nullptr &&
-                  (state->layout < layout.version || state->recovering);
-         });
+  return steps_.step_at(now);
 }
 
 Instant LayoutElection::next_turn() const {

@@ -14,8 +14,7 @@
 // then on. When too few are left that are sure, all members together can choose: what none of them
 // knows was never chosen, or is gone for ever.
 //
-// While slots move, the first member that is up looks at what gossip says of the others, and
-// proposes the next step when it is due (slot_moves.h).
+// While slots move, it proposes the next step when that is due (StepPlanner).
 //
 // A proposer may end before anybody else hears that its layout was chosen. So members that agreed
 // to one, and hear no more, propose it again: one after the other, and with more and more patience,
@@ -45,6 +44,7 @@
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/membership/member_releases.h"
 #include "dynakv/protocol/membership/quorum_guard.h"
+#include "dynakv/protocol/membership/step_planner.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/routing/cluster_view.h"
 #include "dynakv/protocol/storage/store.h"
@@ -68,6 +68,7 @@ class LayoutElection final : public Machine {
         store_(needs.store),
         options_(needs.options),
         releases_(needs.releases),
+        steps_(needs.identity, needs.view, needs.membership),
         guard_(needs.membership, needs.store) {}
 
   /// The layout that was chosen, in its byte form; once.
@@ -163,8 +164,6 @@ class LayoutElection final : public Machine {
   bool is_on_the_way() const;
   /// What the node wishes by itself, if that is to be proposed now.
   std::optional<Layout> own_wish(Instant now) const;
-  /// Whether the step would make feeds repeat keys or expire cursors, unless it comes later.
-  bool waits_for_feeds(Instant now, const Layout& step) const;
   /// It has agreed to a layout that nobody has told it of since.
   bool has_open_agreement() const { return said_.base == view_.digest() && !said_.layout.empty(); }
   /// When this node is to propose that one again: the others have their turns before and after.
@@ -194,8 +193,7 @@ class LayoutElection final : public Machine {
   Store& store_;
   const ElectionOptions& options_;
   const MemberReleases& releases_;
-  /// When this node adopted its layout, or started.
-  Instant adopted_at_;
+  StepPlanner steps_;
   QuorumGuard guard_;
   std::optional<Deferred> deferred_;
   RequestIds ids_{Waiter::layout_election};
