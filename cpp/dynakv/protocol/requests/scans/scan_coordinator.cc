@@ -14,15 +14,8 @@
 namespace dynakv {
 namespace {
 
-/// Owners share the keys of a page, but each may list at least this many.
-constexpr std::size_t kKeysPerOwnerMin = 16;
 /// Where quorums count by datacenters, each slot takes a microsecond.
 constexpr std::uint32_t kSlotsByDatacenterMax = 1024;
-
-/// A strong bucket is always read by majorities.
-QuorumSize r_of_scan(QuorumSize asked, const BucketProperties& bucket) {
-  return asked.is_default() || bucket.is_strong() ? bucket.r : asked;
-}
 
 }  // namespace
 
@@ -76,10 +69,6 @@ void ScanCoordinator::handle_message(Now now, const Origin& from, ScanRequest re
   begin(now, std::move(flight), out);
 }
 
-QuorumSize ScanCoordinator::r_of(const Flight& flight) const {
-  return r_of_scan(flight.r, view_.layout().properties_of(flight.question.bucket));
-}
-
 void ScanCoordinator::begin(Now now, Flight begun, Outbox& out) {
   choose_owners(begun);
   const RequestId id = ids_.next(identity_.progress());
@@ -109,7 +98,8 @@ void ScanCoordinator::choose_owners(Flight& flight) const {
   const BucketProperties& bucket = view_.layout().properties_of(flight.question.bucket);
   const Ring& ring = view_.ring();
   const std::uint32_t first = slot_of_place(flight.question.from);
-  const bool is_by_datacenter = r_of(flight).is_by_datacenter() && ring.has_datacenters();
+  const bool is_by_datacenter =
+      flight.quorum(view_.layout()).is_by_datacenter() && ring.has_datacenters();
   const std::uint32_t count_max = is_by_datacenter ? kSlotsByDatacenterMax : kSlotCount;
   const std::uint32_t last = std::min<std::uint32_t>(kSlotCount, first + count_max);
   const std::uint32_t wanted_end = first + slots_per_page(flight.question);
@@ -213,50 +203,11 @@ void ScanCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
   });
 }
 
-template <typename HasListed>
-QuorumState ScanCoordinator::state_of(const Flight& flight, std::uint32_t slot,
-                                      HasListed has_listed) const {
-  const Ring& ring = view_.ring();
-  const BucketProperties& bucket = view_.layout().properties_of(flight.question.bucket);
-  const auto answer_of = [&](std::uint16_t member) {
-    const auto at = std::ranges::lower_bound(flight.asked, member, {}, &Asked::member);
-    if (at == flight.asked.end() || at->member != member) return Answer::failed;
-    if (at->answer != Answer::listed) return at->answer;
-    const bool is_complete = !at->incomplete || !at->incomplete->test(slot);
-    return is_complete && has_listed(*at) ? Answer::listed : Answer::failed;
-  };
-  const QuorumSize r = r_of_scan(flight.r, bucket);
-  if (r.is_by_datacenter() && ring.has_datacenters()) {
-    const KeyRef first =
-        KeyRef::position(flight.question.bucket, range_of(static_cast<Slot>(slot)).first());
-    const Route route = view_.route_to(first, QuorumMode::strict);
-    const QuorumGroups groups = route.read_groups(r, route.local_owner(identity_.id()));
-    JointCount count(groups);
-    for (const auto& [owner, in] : groups.members()) {
-      const Answer answer = answer_of(*ring.index_of(owner));
-      if (answer == Answer::listed) count.add_yes(in);
-      if (answer == Answer::pending) count.add_open(in);
-    }
-    return count.state();
-  }
-  const auto owners = ring.owners(static_cast<Slot>(slot), bucket.n);
-  int listed = 0;
-  int pending = 0;
-  for (const std::uint16_t owner : owners) {
-    const Answer answer = answer_of(owner);
-    listed += answer == Answer::listed ? 1 : 0;
-    pending += answer == Answer::pending ? 1 : 0;
-  }
-  const int required = r.count_of(bucket.n);
-  if (listed >= required) return QuorumState::met;
-  return listed + pending >= required ? QuorumState::waiting : QuorumState::failed;
-}
-
 std::optional<Bytes> ScanCoordinator::end_of_page(Flight& flight, bool has_waited) const {
   for (; flight.listed_end < flight.slot_end; ++flight.listed_end) {
     const std::uint32_t slot = flight.listed_end;
-    const QuorumState whole =
-        state_of(flight, slot, [slot](const Asked& asked) { return asked.slot > slot; });
+    const QuorumState whole = flight.state_of(
+        view_, identity_.id(), slot, [slot](const Asked& asked) { return asked.slot > slot; });
     if (whole == QuorumState::met) continue;
     if (whole == QuorumState::waiting && !has_waited) return std::nullopt;
     // Some had more than fits a page.
@@ -267,7 +218,7 @@ std::optional<Bytes> ScanCoordinator::end_of_page(Flight& flight, bool has_waite
     std::sort(stops.rbegin(), stops.rend());
     for (const BytesView stop : stops) {
       const auto has_listed = [stop](const Asked& asked) { return asked.page.next >= stop; };
-      const QuorumState part = state_of(flight, slot, has_listed);
+      const QuorumState part = flight.state_of(view_, identity_.id(), slot, has_listed);
       if (part == QuorumState::met) return Bytes(stop);
       if (part == QuorumState::waiting && !has_waited) return std::nullopt;
     }
@@ -283,17 +234,15 @@ void ScanCoordinator::advance(Flights::iterator at, bool has_waited, Outbox& out
   if (*page_end > flight.question.from) {
     return in_flight_.finish(at, make_reply(flight, std::move(*page_end)), out);
   }
-  const bool is_waiting = std::any_of(flight.asked.begin(), flight.asked.end(),
-                                      [](const Asked& a) { return a.answer == Answer::pending; });
-  if (has_waited && is_waiting) return;
+  if (has_waited && flight.has_pending()) return;
   sometimes(Sometimes::scan_refused);
   const BucketProperties& bucket = view_.layout().properties_of(flight.question.bucket);
-  ErrorReply error =
-      refused(ErrorCode::quorum_unavailable,
-              "a scan needs " + r_of(flight).text() + " of " + std::to_string(bucket.n) +
-                  " owners of each key, and too few are available for some keys; start the missing "
-                  "nodes, or wait until they have recovered; then resume after the last key");
-  error.required = static_cast<std::uint16_t>(r_of(flight).count_of(bucket.n));
+  ErrorReply error = refused(
+      ErrorCode::quorum_unavailable,
+      "a scan needs " + flight.quorum(view_.layout()).text() + " of " + std::to_string(bucket.n) +
+          " owners of each key, and too few are available for some keys; start the missing "
+          "nodes, or wait until they have recovered; then resume after the last key");
+  error.required = static_cast<std::uint16_t>(flight.quorum(view_.layout()).count_of(bucket.n));
   in_flight_.finish(at, std::move(error), out);
 }
 

@@ -13,7 +13,6 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <vector>
 
@@ -22,10 +21,9 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/requests/admission/admission.h"
-#include "dynakv/protocol/requests/request_table.h"
+#include "dynakv/protocol/requests/scans/scan_flight.h"
 #include "dynakv/protocol/requests/scans/scan_replica.h"
 #include "dynakv/protocol/routing/cluster_view.h"
-#include "dynakv/protocol/storage/incomplete_slots.h"
 
 namespace dynakv {
 
@@ -61,34 +59,12 @@ class ScanCoordinator final : public Machine {
   void handle_message(Now now, const Origin& from, const ReplicaScan& request, Outbox& out);
 
  private:
-  enum class Answer : std::uint8_t { pending, listed, failed };
-  struct Asked {
-    /// Index in the ring.
-    std::uint16_t member = 0;
-    Answer answer = Answer::pending;
-    ReplicaScanPage page;
-    /// It has listed all slots before this one.
-    std::uint32_t slot = 0;
-    /// Null if there are none.
-    std::unique_ptr<SlotSet> incomplete;
-  };
-  struct Flight : TrackedRequest {
-    using TrackedRequest::TrackedRequest;
-
-    ScanQuestion question;
-    /// Where the page ends at the latest.
-    std::uint32_t slot_end = 0;
-    /// Enough owners have listed all slots before this one.
-    std::uint32_t listed_end = 0;
-    /// In the order of the members.
-    std::vector<Asked> asked;
-    /// As the client gave it.
-    QuorumSize r = QuorumSize::bucket_default();
-  };
+  using Flight = ScanFlight;
+  using Asked = ScanFlight::Asked;
+  using Answer = ScanFlight::Answer;
   using Flights = RequestTable<Flight>;
 
   Status check(const ScanQuestion& question) const;
-  QuorumSize r_of(const Flight& flight) const;
   void begin(Now now, Flight begun, Outbox& out);
   /// Chooses the slots of the page, and whom to ask: few nodes own the slots of a short stretch.
   void choose_owners(Flight& flight) const;
@@ -98,9 +74,6 @@ class ScanCoordinator final : public Machine {
   Asked* find(const Flights::iterator& flight, const NodeId& node);
   /// `has_waited`: who has not answered by now is not waited for, if there is a page without it.
   void advance(Flights::iterator flight, bool has_waited, Outbox& out);
-  /// How the owners of the slot stand that `has_listed`.
-  template <typename HasListed>
-  QuorumState state_of(const Flight& flight, std::uint32_t slot, HasListed has_listed) const;
   /// Where the page ends; nothing while owners may still answer.
   std::optional<Bytes> end_of_page(Flight& flight, bool has_waited) const;
   ScanReply make_reply(Flight& flight, Bytes end) const;
