@@ -1,9 +1,7 @@
 // Schedules in which a consumer misses a change unless a certain rule of feeds holds.
 //
-// A schedule is a list of events, such as "lone:A miss:A move:DEF finish". The letters name nodes.
-// A, B and C first own the only key, D to G are further members, and X, Y and Z join when a move
-// names them. The consumer has caught up before the first event, and runs only if an event says so.
-// The nodes keep Merkle trees, but anti-entropy waits longer than any schedule.
+// They run in a StagedCluster. The consumer has caught up before the first event, and runs only if
+// an event says so.
 #pragma once
 
 #include <array>
