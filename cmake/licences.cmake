@@ -13,7 +13,8 @@ function(dynakv_install_licence name pattern)
   endif()
 endfunction()
 
-set(packages libssl libfmt libspdlog libasio libcereal libabsl libxxhash libexpected nlohmann-json3)
+set(packages libssl libfmt libspdlog libasio libcereal libabsl libxxhash libexpected nlohmann-json3
+             rapidjson)
 if(DYNAKV_ROCKSDB)
   list(APPEND packages librocksdb libsnappy libbz2 liblz4 libzstd libgflags)
 endif()

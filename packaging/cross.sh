@@ -7,7 +7,7 @@
 declare -A CONDA_PLATFORMS=([arm64]=linux-aarch64 [windows]=win-64 [macos]=osx-arm64)
 MACOS_VERSION=14.0
 CROSS_TOOLS=('ziglang>=0.17,<0.18' 'delvewheel>=1.8')
-HEADER_LIBRARIES=(absl asio asio.hpp boost cereal fmt nlohmann spdlog tl xxhash.h)
+HEADER_LIBRARIES=(absl asio asio.hpp boost cereal fmt nlohmann rapidjson spdlog tl xxhash.h)
 
 # conda_prefix <platform> <folder> <package...>: installs them once.
 conda_prefix() {

@@ -8,7 +8,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 DEBIAN_PACKAGES=(g++ cmake ninja-build librocksdb-dev libssl-dev libboost-dev libabsl-dev
   libasio-dev libcereal-dev libxxhash-dev libexpected-dev libspdlog-dev
-  nlohmann-json3-dev liblua5.1-0-dev lua-bitop-dev libgtest-dev)
+  nlohmann-json3-dev rapidjson-dev liblua5.1-0-dev lua-bitop-dev libgtest-dev)
 PROGRAMS=(dynakv_adapters_tests dynakv_node_tests)
 JOBS=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 

@@ -20,6 +20,7 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -221,28 +222,46 @@ def free_addresses(count: int) -> list[str]:
         return [f"127.0.0.1:{each.getsockname()[1]}" for each in held]
 
 
-def is_feed_refused(client: dynakv.Client) -> bool:
-    """Try to turn on a feed."""
+def is_refused(change: Callable[[], object]) -> bool:
+    """Return whether a change needs all members to be upgraded."""
     try:
-        client.admin.set_bucket(feeds.BUCKET, feed="1MiB", timeout=PATIENCE_S)
+        change()
     except dynakv.ConfigError as error:
         return "upgraded" in str(error)
     return False
 
 
-def check_feed(client: dynakv.Client, node: Process, earlier: str) -> int:
-    """Follow the earlier client's writes, and downgrade a node afterwards; return the failures."""
-    failures = int(is_feed_refused(client))
-    copy = Copy(client.bucket(feeds.BUCKET))
-    copy.catch_up()
-    user = [earlier, "-m", "tests.releases.feeds", *(it.address for it in client.admin.status())]
+def additions(admin: dynakv.Admin) -> dict[str, Callable[[], object]]:
+    """Return the changes that give the layout a part which the previous release lacks."""
+    return {
+        "feed": lambda: admin.set_bucket(feeds.BUCKET, feed="1MiB", timeout=PATIENCE_S),
+        "index": lambda: admin.create_index(feeds.BUCKET, "n", timeout=PATIENCE_S),
+    }
+
+
+def check_addition(name: str, client: dynakv.Client, node: Process, earlier: str) -> int:
+    """See the earlier client's writes through it, then downgrade a node; return the failures."""
+    admin, bucket = client.admin, client.bucket(feeds.BUCKET)
+    admin.clear_bucket(feeds.BUCKET)
+    failures = int(is_refused(additions(admin)[name]))
+    copy = Copy(bucket)
+    if name == "feed":
+        copy.catch_up()
+    user = [earlier, "-m", "tests.releases.feeds", *(it.address for it in admin.status())]
     failures += subprocess.run(user, check=False).returncode
     failures += not node.is_refused_by(earlier)
     wait_for_all(client)
-    copy.catch_up()
-    failures += sorted(copy.values) != sorted(feeds.KEYS)
-    version = client.admin.set_bucket(feeds.BUCKET, feed="off").version
-    while any(each.layout_version < version for each in client.admin.status()):
+    if name == "feed":
+        copy.catch_up()
+        failures += sorted(copy.values) != sorted(feeds.KEYS)
+        admin.set_bucket(feeds.BUCKET, feed="off")
+    else:
+        failures += [found.key for found in bucket.find("n", 1)] != sorted(feeds.KEYS)
+        admin.drop_index(feeds.BUCKET, "n")
+    while any(
+        each.layout_version < client.layout.version or each.counters["indexes_to_erase"]
+        for each in admin.status()
+    ):
         wait_for_all(client)
     for python in (earlier, sys.executable):
         node.stop()
@@ -252,16 +271,16 @@ def check_feed(client: dynakv.Client, node: Process, earlier: str) -> int:
 
 
 def upgrade_to_stamps(client: dynakv.Client, nodes: list[Process], earlier: str) -> int:
-    """Upgrade permanently. Stamps and feeds need the last node; return the failures."""
+    """Upgrade permanently. Stamps, feeds and indexes need the last node; return the failures."""
     failures = 0
     for node in nodes:
         node.stop()
         if node is nodes[-1]:
             failures += stamps.write(client, "beside a stopped node")
-            failures += not is_feed_refused(client)
+            failures += not all(map(is_refused, additions(client.admin).values()))
         node.start(sys.executable)
         wait_for_all(client)
-    failures += check_feed(client, nodes[0], earlier)
+    failures += sum(check_addition(name, client, nodes[0], earlier) for name in ("feed", "index"))
     deadline = time.monotonic() + PATIENCE_S
     keys = (f"k{number}" for number in itertools.count())
     while not all(stamps.write(client, key) for key in itertools.islice(keys, 10)):

@@ -9,25 +9,18 @@ import argparse
 import asyncio
 import itertools
 import random
-import socket
 import statistics
-import tempfile
 import time
 from collections.abc import Iterator
 from concurrent.futures import Future
 from contextlib import ExitStack
 from functools import partial
-from pathlib import Path
 from typing import NamedTuple
 
 import dynakv
-from cassandra import ConsistencyLevel
-from cassandra.cluster import EXEC_PROFILE_DEFAULT, Cluster, ExecutionProfile
-from cassandra.io.libevreactor import LibevConnection
-from cassandra.query import tuple_factory
-from cassandra_servers import HOSTS, cassandra
+from cassandra_session import start_cassandra
 from paired import alternate, ratios, summary
-from peer_servers import NODES, cpu_seconds, wait_for
+from peer_servers import NODES, cpu_seconds
 from peers import wait_until_quiet
 
 KEYS = 20_000
@@ -110,29 +103,8 @@ class Cassandra:
     """Each reply's callback sends the next prepared statement: the driver's fastest way."""
 
     def __init__(self, stack: ExitStack) -> None:
-        home = stack.enter_context(tempfile.TemporaryDirectory())
-        servers = stack.enter_context(cassandra(Path(home)))
-        self.pids = servers.pids
-        profile = ExecutionProfile(
-            consistency_level=ConsistencyLevel.QUORUM,
-            request_timeout=TIMEOUT_S,
-            row_factory=tuple_factory,
-        )
-        cluster = Cluster(
-            HOSTS,
-            port=int(servers.addresses[0].rpartition(":")[2]),
-            execution_profiles={EXEC_PROFILE_DEFAULT: profile},
-            connection_class=LibevConnection,
-            sockopts=[(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)],
-            protocol_version=4,  # version 5 has checksums, which the driver computes in Python
-            compression=False,
-        )
-        self._session = session = stack.enter_context(cluster).connect(wait_for_all_pools=True)
-        wait_for("Cassandra's ring", lambda: len(session.get_pool_state()) == NODES)
-        session.execute(
-            "CREATE KEYSPACE bench WITH replication = "
-            f"{{'class': 'SimpleStrategy', 'replication_factor': {NODES}}}"
-        )
+        self.pids, session = start_cassandra(stack, TIMEOUT_S)
+        self._session = session
         session.execute("CREATE TABLE bench.kv (k blob PRIMARY KEY, v blob)")
         self._statements = {
             "put": session.prepare("INSERT INTO bench.kv (k, v) VALUES (?, ?)"),

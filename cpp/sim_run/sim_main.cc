@@ -66,6 +66,8 @@ struct Arguments {
   bool frontends = false;
   /// Every plan has feeds, and every other seed runs a schedule of feeds.
   bool feeds = false;
+  /// The same for indexes.
+  bool indexes = false;
   /// See strong_plan_limits().
   bool strong = false;
   /// Tells ./dev which build to run.
@@ -91,6 +93,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
                                                  {"--collections", &arguments.collections},
                                                  {"--frontends", &arguments.frontends},
                                                  {"--feeds", &arguments.feeds},
+                                                 {"--indexes", &arguments.indexes},
                                                  {"--strong", &arguments.strong},
                                                  {"--small-ring", &arguments.small_ring},
                                                  {"--small-disks", &arguments.small_disks}};
@@ -116,7 +119,8 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       "usage: dynakv_sim_run [--first S] [--seeds N] [--jobs N] [--repeat-every N]\n"
       "                      [--points] [--verbose] [--trace] [--shrink] [--[no-]rocksdb]\n"
       "                      [--fixed-members] [--clears] [--collections] [--frontends]\n"
-      "                      [--feeds] [--small-disks] [--strong] [--small-ring [--inject NAME]]\n"
+      "                      [--feeds] [--indexes] [--small-disks] [--strong]\n"
+      "                      [--small-ring [--inject NAME]]\n"
       "       dynakv_sim_run --nodes N [--first S]\n");
   return false;
 }
@@ -128,7 +132,7 @@ struct SeedRun {
 
 constexpr std::uint64_t kSickNodeEvery = 4;
 constexpr std::uint64_t kThinLinkEvery = 16;
-constexpr std::uint64_t kFeedScheduleEvery = 10;
+constexpr std::uint64_t kScheduleEvery = 10;
 
 /// Successive seeds of one remainder take the scenarios in turn.
 void run_scenario(std::uint64_t seed, RunResult& result) {
@@ -148,7 +152,8 @@ void run_scenario(std::uint64_t seed, RunResult& result) {
 }
 
 SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
-  PlanLimits limits{.watchers_percent = 25, .feeds_percent = 25, .strong_percent = 15};
+  PlanLimits limits{
+      .watchers_percent = 25, .feeds_percent = 25, .indexes_percent = 25, .strong_percent = 15};
   if (arguments.strong) limits = dynakv::strong_plan_limits();
   if (arguments.fixed_members) {
     limits.slot_moves_percent = limits.resizes_percent = limits.quorum_steps_percent =
@@ -158,10 +163,9 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
   if (arguments.clears) limits.clears_percent = 100;
   if (arguments.small_disks) limits.small_disks_percent = 100;
   if (arguments.collections) limits.collections_percent = 100;
-  if (arguments.feeds) {
-    limits.feeds_percent = 100;
-    limits.mixed_releases_percent = 0;
-  }
+  if (arguments.feeds) limits.feeds_percent = 100;
+  if (arguments.indexes) limits.indexes_percent = 100;
+  if (arguments.feeds || arguments.indexes) limits.mixed_releases_percent = 0;
   if (arguments.frontends) limits.frontends_percent = 100;
   SeedRun run{dynakv::draw_plan(seed, limits), {}};
   dynakv::add_frontends(run.plan);
@@ -183,11 +187,16 @@ SeedRun run_seed(std::uint64_t seed, const Arguments& arguments) {
     if (!run.result.violations.empty()) run.result.kind = RunKind::liveness;
     if (seed % kSickNodeEvery == 2) run_scenario(seed, run.result);
   }
-  if (run.result.kind == RunKind::clean && !arguments.strong &&
-      seed % (arguments.feeds ? 2 : kFeedScheduleEvery) == 1) {
-    run.result.violations = dynakv::check_feed(seed);
+  const auto run_schedule = [&](auto check, bool is_frequent, std::uint64_t remainder) {
+    if (run.result.kind != RunKind::clean || arguments.strong ||
+        seed % (is_frequent ? 2 : kScheduleEvery) != remainder) {
+      return;
+    }
+    run.result.violations = check(seed);
     if (!run.result.violations.empty()) run.result.kind = RunKind::safety;
-  }
+  };
+  run_schedule(dynakv::check_feed, arguments.feeds, 1);
+  run_schedule(dynakv::check_index, arguments.indexes, 0);
   return run;
 }
 
@@ -267,7 +276,7 @@ void print_failure(const Plan& plan, const RunResult& result, const Arguments& a
                 violation.detail.c_str());
     if (++shown == 12) break;
   }
-  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s%s%s%s%s\n",
+  std::printf("replay: ./dev sim --first %llu --seeds 1 --verbose%s%s%s%s%s%s%s%s\n",
               static_cast<unsigned long long>(plan.seed),
               arguments.rocksdb      ? " --rocksdb"
               : arguments.no_rocksdb ? " --no-rocksdb"
@@ -275,7 +284,7 @@ void print_failure(const Plan& plan, const RunResult& result, const Arguments& a
               arguments.fixed_members ? " --fixed-members" : "",
               arguments.frontends ? " --frontends" : "", arguments.strong ? " --strong" : "",
               arguments.small_disks ? " --small-disks" : "", arguments.feeds ? " --feeds" : "",
-              arguments.small_ring ? " --small-ring" : "");
+              arguments.indexes ? " --indexes" : "", arguments.small_ring ? " --small-ring" : "");
 }
 
 void print_shrunk(const SeedRun& run) {

@@ -40,6 +40,9 @@ _BUCKET = "domain/bucket/bucket.h"
 _ITEM_KEY = "domain/object/item_key.h"
 _STAMPS = "domain/object/field_stamps.h"
 _FEED_READER = "protocol/client/feed/feed_reader.h"
+_INDEX = "domain/index/index_definition.h"
+_INDEXES = "domain/layout/bucket_indexes.h"
+_ENTRIES = "domain/index/index_entries.h"
 _TYPES = "domain/object/typed_operation.h"
 _TRANSACTION = "domain/strong/transaction.h"
 _BROKER = "node/resp/pubsub/broker.h"
@@ -315,6 +318,21 @@ LIMITS = {
         Limit("Polling interval while a minority of the owners cannot notify", duration,
               "protocol/client/watch_table.h", "kWatchBackoffMax", "Or `every`, if it is longer."),
     ],
+    "Indexes": [
+        Limit("Indexes of a bucket", count, _INDEXES, "kBucketIndexesMax"),
+        Limit("Indexes of a cluster", count, _INDEXES, "kIndexCountMax"),
+        Limit("Fields of an index", count, _INDEX, "kIndexFieldsMax"),
+        Limit("Names in a field's path", count, _INDEX, "kFieldStepsMax"),
+        Limit("Definition of an index", size, _INDEX, "kIndexNameBytesMax"),
+        Limit("Part of the fields that decides the order", size, _ENTRIES, "kTermBytesMax"),
+        Limit("Entries of one value", size, _ENTRIES, "kEntriesBytesMax",
+              "Every query of the index reads a value with more."),
+        Limit("Elements of one field", count, _ENTRIES, "kFieldTermsMax", "The same."),
+        Limit("Depth of a value", count, "domain/index/json_events.h", "kJsonDepthMax",
+              "A deeper one is not indexed."),
+        Limit("Keys with siblings that a query returns only once", count,
+              "domain/index/index_query.h", "kReturnedKeysMax"),
+    ],
     "Change feeds": [
         Limit("Feeds of a cluster", count, "domain/layout/feeds.h", "kFeedCountMax"),
         Limit("Journal of a feed on each node", size, _BUCKET, "kFeedBytesMax", "At least 1 MiB."),
@@ -346,6 +364,7 @@ INTERNAL = frozenset(
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax
     kReadOnlyReplyBytesMax kReadAheadBytesMax kDirectReadBytesMax kHiddenPeriodsMax
     kMarkedContextSizeMax kDeleteRoundsMax kModestyMax kCatchUpTimeMax kFeedRecordBytesMax
+    kEntryBytesMax kFieldsAtOnceMax kScheduleWaitMax
     """.split()  # noqa: SIM905
 )
 

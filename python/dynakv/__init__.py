@@ -20,7 +20,14 @@ from importlib.metadata import version as _version
 
 # The first comes first: it refuses interpreters in which the native module would hang.
 from dynakv import _interpreter, resolvers  # noqa: F401
-from dynakv._admin.activity import Activity, DatabaseStatus, HotKey, JournalStatus, Traffic
+from dynakv._admin.activity import (
+    Activity,
+    DatabaseStatus,
+    HotKey,
+    IndexStatus,
+    JournalStatus,
+    Traffic,
+)
 from dynakv._admin.admin import Admin
 from dynakv._admin.bucket_clears import ClearResult
 from dynakv._admin.bucket_stats import BucketStats
@@ -31,7 +38,7 @@ from dynakv._admin.plan import Loss, Plan, plan
 from dynakv._admin.recount import MiscountedKey, RecountReport
 from dynakv._admin.restore_report import RestoreReport
 from dynakv._admin.tombstones import TombstoneReport
-from dynakv._admin.verify import UnevenKey, Verification, verify
+from dynakv._admin.verify import UnevenKey, Verification, WrongIndex, verify
 from dynakv._backup.largest_keys import KeySize
 from dynakv._backup.store import BackupStore
 from dynakv._backup.stored import BackupInfo
@@ -83,6 +90,7 @@ from dynakv._data.async_typed import AsyncCounter, AsyncMap, AsyncSet
 from dynakv._data.bucket import Bucket, Collection
 from dynakv._data.changes import DELETE, Deletion
 from dynakv._data.locks import AsyncLock, Lock
+from dynakv._data.matches import AsyncMatches, Matches
 from dynakv._data.requests import BucketProperties
 from dynakv._data.scopes import session_scope
 from dynakv._data.transactions import AsyncTransaction, Transaction
@@ -100,6 +108,7 @@ from dynakv._values.codecs import Codec, bytes_codec, json_codec, str_codec
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult, Resolver, StandIn
 from dynakv._values.siblings import Dot, Sibling
+from dynakv._values.terms import Term
 
 try:
     __version__ = _version("dynakv")
@@ -119,6 +128,7 @@ __all__ = [
     "AsyncLocalCluster",
     "AsyncLock",
     "AsyncMap",
+    "AsyncMatches",
     "AsyncSession",
     "AsyncSet",
     "AsyncTransaction",
@@ -156,6 +166,7 @@ __all__ = [
     "ForkedError",
     "GetResult",
     "HotKey",
+    "IndexStatus",
     "InternalError",
     "JournalStatus",
     "KeyDict",
@@ -168,6 +179,7 @@ __all__ = [
     "LockTimeout",
     "Loss",
     "Map",
+    "Matches",
     "Member",
     "MiscountedKey",
     "NoNodesAvailable",
@@ -203,6 +215,7 @@ __all__ = [
     "StaleError",
     "StandIn",
     "StorageError",
+    "Term",
     "TombstoneReport",
     "TooManySiblings",
     "Traffic",
@@ -214,6 +227,7 @@ __all__ = [
     "ValueTooLarge",
     "Verification",
     "VersionMismatch",
+    "WrongIndex",
     "WrongType",
     "__version__",
     "array_codec",

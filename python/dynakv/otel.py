@@ -29,14 +29,14 @@ _OF_TYPES = "get add expire ttl delete"
 # For each class and its async twin: the prefix of its operations' names, and its methods.
 _METHODS = {
     "Client": ("", "buckets"),
-    "Bucket": ("", f"{_OF_KEYS} collections"),
+    "Bucket": ("", f"{_OF_KEYS} collections find"),
     "Collection": ("", f"{_OF_KEYS} range delete_range"),
     "Counter": ("counter.", _OF_TYPES),
     "Set": ("set.", f"{_OF_TYPES} remove contains size"),
     "Map": ("map.", f"{_OF_TYPES} put remove contains size"),
     "Lock": ("lock.", "acquire extend release locked"),
 }
-_ITERATORS = ("scan", "range", "collections")
+_ITERATORS = ("scan", "range", "collections", "find")
 
 # Each class and method that is wrapped, and the class's own definition if it had one.
 _wrapped: list[tuple[type, str, object]] = []
@@ -46,7 +46,7 @@ def instrument(tracer_provider: trace.TracerProvider | None = None) -> None:
     """Record a span for each operation from now on, by default with the global provider.
 
     It wraps the methods of the client's classes, so a program that does not call it pays nothing.
-    The span of a scan or range lasts until its iteration ends. Administration has no spans.
+    The span of a scan, range or query lasts until its iteration ends. Administration has no spans.
     """
     uninstrument()
     tracer = trace.get_tracer("dynakv", dynakv.__version__, tracer_provider)
@@ -127,7 +127,7 @@ class _Operation:
                 yield from steps
 
         results = method(handle, *args, **named)
-        if not isinstance(results, AsyncResults):
+        if not isinstance(results, (AsyncResults, dynakv.Matches)):
             return traced(results)
         results._steps = traced(results._steps)
         return results

@@ -22,7 +22,7 @@ RELEASE = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["versi
 DEBIAN_PYTHONS = {"bookworm": "3.11", "trixie": "3.13"}
 # Compiled into the module, so the wheel has no file that reveals them.
 LINKED_IN = {"libabsl", "libasio", "libboost", "libcereal", "libexpected", "libspdlog", "libssl"}
-LINKED_IN |= {"libxxhash", "lua-bitop", "nlohmann-json3", "pybind11"}
+LINKED_IN |= {"libxxhash", "lua-bitop", "nlohmann-json3", "pybind11", "rapidjson"}
 
 LUA_OVER_RESP = """
 import dynakv

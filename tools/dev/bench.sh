@@ -60,7 +60,7 @@ cmd_bench() {
       PATH=$PWD/build/bench/servers/bin:$PATH PYTHONPATH=$PWD/build/bench/site \
         "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
-    leaderless)
+    leaderless | indexes)
       PACKAGES+=(iproute2 maven openjdk-17-jre-headless)
       cmd_setup
       install_release_package >&2

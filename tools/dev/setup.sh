@@ -4,7 +4,8 @@
 # What the demo and ./dev test need; the rest is for developers.
 BUILD_PACKAGES=(g++ cmake ninja-build ccache python3 python3-dev python3-venv
   librocksdb-dev libssl-dev libboost-dev libabsl-dev libasio-dev libcereal-dev libxxhash-dev
-  libexpected-dev libspdlog-dev nlohmann-json3-dev liblua5.1-0-dev lua-bitop-dev libgtest-dev)
+  libexpected-dev libspdlog-dev nlohmann-json3-dev rapidjson-dev liblua5.1-0-dev lua-bitop-dev
+  libgtest-dev)
 EXTRAS=(cli s3 kubernetes viz playground notebooks test examples docs dev)
 PACKAGES=("${BUILD_PACKAGES[@]}" clang-format valgrind)
 SETUP_STAMP=$VENV/.setup
@@ -62,7 +63,7 @@ check_own_packages() {
   ((status == 0)) || die "this system has no apt, or is older than Debian 12 and Ubuntu 24.04.
 Use one of those, or install these yourself, the libraries with their headers:
   GCC 12, CMake 3.23, Ninja, Python 3.11, RocksDB 7.8 and OpenSSL 3, or newer versions;
-  Boost, Abseil, Asio, cereal, xxHash, tl-expected, spdlog, nlohmann-json and GoogleTest;
+  Boost, Abseil, Asio, cereal, xxHash, tl-expected, spdlog, nlohmann-json, RapidJSON and GoogleTest;
   Lua 5.1 compiled as C++, and LuaBitOp.
 The check said:
 $found"

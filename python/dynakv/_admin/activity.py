@@ -1,4 +1,4 @@
-"""The cluster's strong databases, journals and busiest keys, users and buckets."""
+"""The cluster's strong databases, journals, indexes and busiest keys, users and buckets."""
 
 from __future__ import annotations
 
@@ -58,6 +58,26 @@ class JournalStatus:
 
 
 @dataclass(frozen=True, slots=True)
+class IndexStatus:
+    """One member's part of an index.
+
+    Attributes
+    ----------
+    bucket, index, node : str
+    slots_unbuilt : int
+        The slots whose records it has yet to index.
+    corrupt : bool
+        Whether a query has met an unreadable entry there. Drop the index and create it again.
+    """
+
+    bucket: str
+    index: str
+    node: str
+    slots_unbuilt: int
+    corrupt: bool
+
+
+@dataclass(frozen=True, slots=True)
 class HotKey:
     """A key that clients have used often in the last ten seconds.
 
@@ -114,6 +134,8 @@ class Activity:
         login are the user "(anonymous)".
     journals : tuple of JournalStatus
         Those of the members that have answered.
+    indexes : tuple of IndexStatus
+        The same.
     """
 
     databases: tuple[DatabaseStatus, ...]
@@ -122,6 +144,7 @@ class Activity:
     users: tuple[Traffic, ...] = ()
     buckets: tuple[Traffic, ...] = ()
     journals: tuple[JournalStatus, ...] = ()
+    indexes: tuple[IndexStatus, ...] = ()
 
 
 class _Replica(NamedTuple):
@@ -139,6 +162,7 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
     samples: tuple[list[Any], ...] = [], [], [], []
     down = set()
     journals: list[JournalStatus] = []
+    indexes: list[IndexStatus] = []
     answers = batch.take_statuses()
     for member, answer in zip(layout.members, answers, strict=True):
         if isinstance(answer, DynakvError):
@@ -147,6 +171,9 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
         for bucket, size, oldest_ms in answer.get("journals", ()):
             oldest_at = datetime.fromtimestamp(oldest_ms / 1000, UTC) if oldest_ms else None
             journals.append(JournalStatus(readable(bucket), member.name, size, oldest_at))
+        for bucket, index, unbuilt, corrupt in answer.get("indexes", ()):
+            names = readable(bucket), index.decode(errors="replace"), member.name
+            indexes.append(IndexStatus(*names, unbuilt, corrupt))
         reported, *sampled = answer.get("activity", ([],))
         for bucket, rank, keys, is_lagging in reported:
             replicas[bucket][member.name] = _Replica(rank, keys, is_lagging)
@@ -167,6 +194,7 @@ def cluster_activity(latest: Callable[[], Layout]) -> Steps[Activity]:
         _ranked_traffic(users),
         _ranked_traffic(buckets),
         tuple(sorted(journals, key=lambda it: (by_name(it.bucket), by_name(it.node)))),
+        tuple(sorted(indexes, key=lambda it: (by_name(it.bucket), it.index, by_name(it.node)))),
     )
 
 

@@ -15,6 +15,7 @@ from dynakv._admin.bucket_changes import (
     properties_of,
 )
 from dynakv._admin.growth import change_properties, raise_n
+from dynakv._admin.index_admin import IndexAdmin
 from dynakv._admin.member_changes import (
     begin_change,
     database_shares,
@@ -38,7 +39,7 @@ from dynakv._server.status import NodeStatus, Placement, members_near, node_stat
 _MOVE_POLL_S = 0.2
 
 
-class Admin(BackupAdmin, BucketAdmin):
+class Admin(BackupAdmin, BucketAdmin, IndexAdmin):
     """The administrative API for membership, buckets, users and health; use ``client.admin``."""
 
     def status(self, *, timeout: Seconds = 1.0) -> list[NodeStatus]:

@@ -54,6 +54,8 @@ class RestoreRun:
         if self.users:
             settings.check_users()
         settings.restore_properties(selection)
+        if into is None:
+            settings.restore_indexes(selection)
         keys = KeyRestore(
             self.requests, settings.properties, overwrite=self.overwrite, dry_run=self.dry_run
         )

@@ -1,4 +1,4 @@
-"""Restores the settings in a backup: cluster defaults, bucket properties and users."""
+"""Restores the settings in a backup: cluster defaults, bucket properties, indexes and users."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from dynakv._admin.bucket_changes import (
     policy_of,
     propose,
 )
+from dynakv._admin.index_changes import set_index
 from dynakv._admin.plan import USUAL_N
 from dynakv._admin.snapshots import check_admin, probe
 from dynakv._backup.format import Properties, Settings
@@ -86,6 +87,21 @@ class SettingsRestore:
             if name not in present.buckets and is_free:
                 self._apply(name, wanted)
             self._note_differences(name)
+
+    def restore_indexes(self, selection: Selection) -> None:
+        """Create the indexes of the buckets that are restored whole, before their keys come."""
+        for bucket, indexes in self._saved.indexes.items():
+            if selection.keys or not selection.has_bucket(bucket):
+                continue
+            for index in (it for it in indexes if it not in self._present.indexes.get(bucket, ())):
+                title = f"the index {index!r} of bucket {name_from(bucket)!r}"
+                if self._dry_run:
+                    self.notes.append(f"{title} would be created")
+                    continue
+                try:
+                    self._run(set_index(self._native.layout, name_from(bucket), index, exists=True))
+                except ConfigError as error:
+                    self.notes.append(f"{title} could not be restored: {error.message}")
 
     def check_users(self) -> None:
         """Raise `ConfigError` if the keys would be left without the backup's users."""

@@ -62,6 +62,26 @@ class UnevenKey:
 
 
 @dataclass(frozen=True, slots=True)
+class WrongIndex:
+    """An index whose entries on one node differ from its records. Drop it and create it again.
+
+    Attributes
+    ----------
+    node : str
+    bucket : bytes
+    index : str
+    expected, stored : int
+        The number of entries that the records should have, and of those that the node has.
+    """
+
+    node: str
+    bucket: bytes
+    index: str
+    expected: int
+    stored: int
+
+
+@dataclass(frozen=True, slots=True)
 class Verification:
     """The result of `verify`.
 
@@ -78,6 +98,7 @@ class Verification:
         about 100,000 short keys.
     uneven_omitted : int
         The number of divergent keys beyond that.
+    wrong_indexes : list[WrongIndex]
     """
 
     nodes: tuple[str, ...]
@@ -85,12 +106,13 @@ class Verification:
     copies: int = 0
     uneven: list[UnevenKey] = field(default_factory=list)
     uneven_omitted: int = 0
+    wrong_indexes: list[WrongIndex] = field(default_factory=list)
 
 
 def verify(
     data_dirs: Iterable[str | os.PathLike[str]], *, on_progress: OnProgress | None = None
 ) -> Verification:
-    """Compare the data directories of stopped nodes, key by key.
+    """Compare the data directories of stopped nodes key by key, and check their indexes.
 
     The directory of a `LocalCluster` can be given in place of its nodes' directories.
 
@@ -126,6 +148,8 @@ def verify(
     given = tuple(store.node for store in stores)
     keys = copies = omitted = uneven_bytes = 0
     uneven = []
+    for store in stores:
+        store.audit_indexes()
     merged = heapq.merge(*map(_copies_of, stores))
     for place, group in groupby(merged, key=itemgetter(0)):
         found = list(group)
@@ -147,7 +171,8 @@ def verify(
             # Keys are spread evenly over the slots, and a place begins with its slot.
             slots_done = int.from_bytes(place[:2]) + 1
             on_progress("verifying", keys, keys * _SLOT_COUNT // slots_done)
-    return Verification(given, keys, copies, uneven, omitted)
+    wrong = [WrongIndex(store.node, *each) for store in stores for each in store.index_findings()]
+    return Verification(given, keys, copies, uneven, omitted, wrong)
 
 
 def stores_in(data_dirs: Iterable[str | os.PathLike[str]]) -> list[StoredCopies]:

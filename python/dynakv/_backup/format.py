@@ -8,7 +8,7 @@ import re
 import zlib
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any, NamedTuple
 
@@ -55,6 +55,7 @@ class Settings:
     buckets: Mapping[bytes, Properties]
     """Those with properties of their own."""
     users: Users
+    indexes: Mapping[bytes, Sequence[str]] = field(default_factory=dict)
 
     @classmethod
     def of(cls, layout: _core.Layout) -> Settings:
@@ -65,6 +66,7 @@ class Settings:
             dict(layout.properties(b"")),
             {name: dict(layout.properties(name)) for name in map(_name, layout.buckets)},
             {user: (list(rows), digests.get(user, b"")) for user, rows in layout.users().items()},
+            {name: its for name in map(_name, layout.buckets) if (its := layout.indexes(name))},
         )
 
     def properties(self, bucket: bytes) -> Properties:
@@ -116,7 +118,7 @@ def _checksum(body: object) -> str:
 def encode_manifest(manifest: Manifest) -> bytes:
     """Return the content of manifest.json or started.json."""
     settings = manifest.settings
-    body = {
+    body: dict[str, object] = {
         "id": manifest.id,
         "cluster": settings.cluster,
         "member_count": settings.member_count,
@@ -138,6 +140,8 @@ def encode_manifest(manifest: Manifest) -> bytes:
             for each in manifest.chunks
         ],
     }
+    if settings.indexes:
+        body["indexes"] = {_text(name): list(its) for name, its in settings.indexes.items()}
     version = 2 if any(map(is_item_keyspace, manifest.bucket_names)) else 1
     properties = manifest.settings.defaults, *manifest.settings.buckets.values()
     if any(each["conflict"] == "strong" for each in properties):
@@ -186,6 +190,7 @@ def _manifest_of(body: dict[str, Any]) -> Manifest:
         for name, user in body["users"].items()
     }
     buckets = {_name(name): dict(each) for name, each in body["properties"].items()}
+    indexes = {_name(name): list(map(str, its)) for name, its in body.get("indexes", {}).items()}
     chunks = [
         Chunk(each["file"], int(each["bytes"]), _name(each["bucket"]), int(each["keys"]))
         for each in body["chunks"]
@@ -195,7 +200,9 @@ def _manifest_of(body: dict[str, Any]) -> Manifest:
     return Manifest(
         body["id"],
         datetime.fromisoformat(body["started_at"]),
-        Settings(body["cluster"], body["member_count"], dict(body["defaults"]), buckets, users),
+        Settings(
+            body["cluster"], body["member_count"], dict(body["defaults"]), buckets, users, indexes
+        ),
         [_name(name) for name in body["buckets"]],
         body["warnings"],
         body["finished_at"] and datetime.fromisoformat(body["finished_at"]),

@@ -21,6 +21,7 @@ from dynakv._admin.bucket_changes import (
 from dynakv._admin.bucket_clears import Clearing, ClearResult
 from dynakv._admin.bucket_stats import BucketStats, bucket_stats
 from dynakv._admin.growth import change_properties
+from dynakv._admin.index_changes import IndexBuild, indexes_of, set_index
 from dynakv._admin.member_changes import (
     begin_change,
     database_shares,
@@ -129,6 +130,31 @@ class AsyncAdmin:
         """Permanently remove all keys of a bucket; see `Admin.clear_bucket`."""
         clearing = Clearing(self.layout, name, drop=False, force=force)
         return await self._clear(clearing, timeout, progress)
+
+    async def create_index(
+        self,
+        bucket: str,
+        index: str,
+        *,
+        wait: bool = True,
+        timeout: Seconds = 10.0,
+        progress: Callable[[int, int], None] | None = None,
+    ) -> None:
+        """Index fields of a bucket's JSON values; see `Admin.create_index`."""
+        build = IndexBuild(self.layout, bucket, index, wait=wait)
+        await self._run(build.begin(), timeout)
+        while not await self._run(build.poll(as_seconds("timeout", timeout)), timeout):
+            if progress is not None:
+                progress(*build.progress)
+            await self._client._wakeup.pause(build.interval)
+
+    async def drop_index(self, bucket: str, index: str, *, timeout: Seconds = 10.0) -> bool:
+        """Remove an index; see `Admin.drop_index`."""
+        return await self._run(set_index(self.layout, bucket, index, exists=False), timeout)
+
+    async def indexes(self, bucket: str, *, timeout: Seconds = 1.0) -> list[str]:
+        """Return the indexes of a bucket; see `Admin.indexes`."""
+        return await self._run(indexes_of(self.layout, bucket), timeout)
 
     async def accept_loss(self, name: str, *, timeout: Seconds = 10.0) -> Layout:
         """Let a strong bucket resume with the data that is left; see `Admin.accept_loss`."""

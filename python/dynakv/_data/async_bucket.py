@@ -31,6 +31,7 @@ from dynakv._data.flows import of_caller
 from dynakv._data.guesses import refuse_default, refuse_value
 from dynakv._data.locks import AsyncLock
 from dynakv._data.loop import Wakeup
+from dynakv._data.matches import AsyncMatches, Query, Wanted
 from dynakv._data.patch import Patch
 from dynakv._data.ranges import CollectionBase, Range, partition_keys
 from dynakv._data.requests import ATTEMPTS, PART, STRONG_ATTEMPTS, BucketBase
@@ -43,6 +44,7 @@ from dynakv._values.change_batch import ChangeBatch
 from dynakv._values.codecs import Codec
 from dynakv._values.key_dict import KeyDict
 from dynakv._values.results import GetResult, PutResult, Resolver
+from dynakv._values.terms import Term
 
 V = TypeVar("V")
 D = TypeVar("D")
@@ -355,6 +357,25 @@ class AsyncBucket(AsyncKeyOperations[V]):
         collection = AsyncCollection._of(self, partition_key)
         collection._wakeup = self._wakeup
         return collection
+
+    def find(
+        self,
+        index: str,
+        /,
+        *equal: Term,
+        start: Term = None,
+        stop: Term = None,
+        prefix: str | None = None,
+        after: str | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+        page_size: int = PART,
+        **options: Unpack[OptionArguments],
+    ) -> AsyncMatches[V]:
+        """Iterate over the records that match, with ``async for``; see `Bucket.find`."""
+        wanted = Wanted(index, equal, start, stop, prefix, after, reverse, limit, page_size)
+        query = Query(self._in_current_flow(), wanted, self._merged(options))
+        return AsyncMatches(query, self._wakeup)
 
     def changes(
         self,

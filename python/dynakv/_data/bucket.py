@@ -14,6 +14,7 @@ from dynakv._data.connection import no_tag
 from dynakv._data.feed import FEED_LIMIT, Feed, FeedTerms
 from dynakv._data.key_operations import KeyOperations
 from dynakv._data.locks import Lock
+from dynakv._data.matches import Matches, Query, Wanted
 from dynakv._data.ranges import CollectionBase, Range, may_have_items, partition_keys
 from dynakv._data.requests import PART, STRONG_ATTEMPTS
 from dynakv._data.scans import Scan, items_of, scan_steps
@@ -22,6 +23,7 @@ from dynakv._data.transactions import Transaction, transact
 from dynakv._data.watch import Changes
 from dynakv._values.change_batch import ChangeBatch
 from dynakv._values.results import GetResult
+from dynakv._values.terms import Term
 
 V = TypeVar("V")
 R = TypeVar("R")
@@ -62,6 +64,66 @@ class Bucket(KeyOperations[V]):
         Like `scan`, this is not a snapshot and visits the whole cluster.
         """
         return results_of(partition_keys(self, self._merged(options), no_tag))
+
+    def find(
+        self,
+        index: str,
+        /,
+        *equal: Term,
+        start: Term = None,
+        stop: Term = None,
+        prefix: str | None = None,
+        after: str | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+        page_size: int = PART,
+        **options: Unpack[OptionArguments],
+    ) -> Matches[V]:
+        """Iterate over the records that match, in the order of an index and then of their keys.
+
+        Each result is a read like that of `get`, with all siblings. With a resolver, the resolved
+        value must match. A query is not a snapshot: a key whose field changes during the iteration
+        can appear twice or not at all. Every page asks every node.
+
+        Parameters
+        ----------
+        index : str
+            As given to `Admin.create_index`.
+        *equal : str, number, bool, None, datetime, date, Decimal, UUID or Enum
+            The values of the index's leading fields.
+        start, stop : optional
+            The range of the next field. `start` is included, and `stop` is not. If only one is
+            given, the range stays within its type.
+        prefix : str, optional
+            What the next field's text begins with.
+        after : str, optional
+            The `Matches.cursor` of an earlier query with the same index, values and direction.
+        reverse : bool
+            Begin with the greatest.
+        limit : int, optional
+            The most results. `Matches.cursor` then leads to the rest.
+        page_size : int
+            The number of candidates fetched at once, from 1 to 256.
+
+        Raises
+        ------
+        ConfigError
+            If the index does not exist, or an argument can never match: the handle's class does not
+            store it, or it is a time or a `Decimal` and the field lacks ``:time`` or ``:decimal``.
+        QuorumUnavailable
+            While the index is being built, or too few owners of some keys answer.
+
+        Examples
+        --------
+        >>> kv.admin.create_index("pets", "kind,age")
+        >>> pets = kv.bucket("pets", codec=dynakv.json_codec)
+        >>> _ = pets.put("rex", {"kind": "dog", "age": 7})
+        >>> _ = pets.put("bo", {"kind": "dog", "age": 1})
+        >>> [found.key for found in pets.find("kind,age", "dog", start=2)]
+        [b'rex']
+        """
+        wanted = Wanted(index, equal, start, stop, prefix, after, reverse, limit, page_size)
+        return Matches(Query(self, wanted, self._merged(options)))
 
     def changes(
         self,

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import base64
-import binascii
 import math
 from collections.abc import Generator
 from typing import Generic, NamedTuple, TypeVar
 
 from dynakv import _core
 from dynakv._common.arguments import Seconds, as_seconds, check_number
-from dynakv._common.exceptions import ArgumentTypeError, ConfigError
+from dynakv._common.cursors import cursor_bytes, cursor_text
+from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._common.item_keys import KeyName, item_keyspace
 from dynakv._common.log import log_warning
 from dynakv._data.connection import NextTag
@@ -36,22 +35,6 @@ class FeedTerms(NamedTuple):
     timeout: Seconds | None
 
 
-def _cursor_bytes(cursor: object) -> bytes | None:
-    if cursor is None:
-        return None
-    if not isinstance(cursor, str):
-        raise ArgumentTypeError(
-            f"cursor must be the text in a batch's cursor, or None, not {type(cursor).__name__}"
-        )
-    cursor = cursor.strip()
-    try:
-        return base64.b64decode(cursor + "=" * (-len(cursor) % 4), b"-_", validate=True)
-    except (binascii.Error, ValueError):
-        raise ConfigError(
-            "the cursor is malformed; pass the cursor of a batch unchanged, or none"
-        ) from None
-
-
 class Feed(Following[ChangeBatch[V]], Generic[V]):
     """The state of one iteration over a bucket's changes."""
 
@@ -66,7 +49,8 @@ class Feed(Following[ChangeBatch[V]], Generic[V]):
         if terms.timeout is not None:
             self._timeout = as_seconds("timeout", terms.timeout)
         native_terms = *terms[:4], self._timeout, self.connection.window
-        self._reader = _core.FeedReader(bucket._name, _cursor_bytes(cursor), native_terms)
+        position = cursor_bytes("cursor", cursor, "a batch")
+        self._reader = _core.FeedReader(bucket._name, position, native_terms)
 
     def steps(self, next_tag: NextTag) -> Generator[_core.Batch | ChangeBatch[V], None, None]:
         """Yield each batch of changes, and between them those that the caller must wait for."""
@@ -113,7 +97,7 @@ class Feed(Following[ChangeBatch[V]], Generic[V]):
                 name = KeyName.from_stored(item_keyspace(bucket._name), key)
                 change._collection, change._key = name.collection, name.key
             changes.append(change)
-        text = base64.urlsafe_b64encode(cursor).rstrip(b"=").decode()
+        text = cursor_text(cursor)
         missing, gaps = members
         return ChangeBatch(
             changes, text, reset=reset, caught_up=caught_up, missing=missing, gaps=gaps

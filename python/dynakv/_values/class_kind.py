@@ -35,6 +35,7 @@ class ClassKind:
         self.name: str = hint.__name__ if isinstance(hint, type) else repr(hint)
         while type(hint).__name__ == "TypeAliasType":
             hint = hint.__value__
+        self.hint = hint
         self.converter = self._converter_of(hint)
         # A subclass would lose its own fields.
         self.exact_class = hint if isinstance(hint, type) and not is_typed_dict(hint) else None

@@ -105,6 +105,11 @@ def is_class_codec(codec: Codec[Any] | None) -> bool:
     return _functions_of(codec) is not None
 
 
+def class_kind_of(codec: Codec[Any]) -> ClassKind | None:
+    functions = _functions_of(codec)
+    return functions.kind if functions else None
+
+
 def keeps_unknown_fields(codec: Codec[Any]) -> bool:
     functions = _functions_of(codec)
     return functions is not None and functions.keeps_unknown

@@ -39,7 +39,10 @@ class Converter(ABC):
 
     def fields(self, value: Any) -> Sequence[Field]:
         """Return the fields of a record; nothing for any other value."""
-        cls: type = type(value)
+        return self.fields_of_class(type(value))
+
+    def fields_of_class(self, cls: type) -> Sequence[Field]:
+        """Return the same for a class other than a `TypedDict`."""
         return declared_fields(cls)
 
     def computed(self, _value: Any) -> Set[str]:

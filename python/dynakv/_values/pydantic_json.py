@@ -61,6 +61,10 @@ class PydanticJson(Converter):
         fitting = (it for it in self._typed_dicts if value.keys() <= {each.name for each in it})
         return next(fitting, ()) if value else ()
 
+    def fields_of_class(self, cls: type) -> Sequence[Field]:
+        self._read_schema()
+        return self._fields.get(cls, ())
+
     def computed(self, value: Any) -> Set[str]:
         return self._computed.get(type(value), frozenset())
 

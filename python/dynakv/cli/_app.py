@@ -14,6 +14,7 @@ from dynakv.cli._operations import (
     _buckets,
     _cluster,
     _controller,
+    _indexes,
     _merkle,
     _plan,
     _reclaim,
@@ -28,6 +29,7 @@ from dynakv.cli._requests import (
     _collections,
     _data,
     _explain,
+    _find,
     _lock,
     _resolve,
     _scan,
@@ -98,6 +100,7 @@ app.command(rich_help_panel=_LOOK)(_cluster.ring)
 app.command(rich_help_panel=_LOOK)(_cluster.where)
 app.add_typer(_plan.app, name="cluster", rich_help_panel=_LOOK)
 app.add_typer(_buckets.app, name="bucket", rich_help_panel=_LOOK)
+app.add_typer(_indexes.app, name="index", rich_help_panel=_LOOK)
 app.command(rich_help_panel=_LOOK)(_repair.repair)
 app.command(rich_help_panel=_LOOK)(_reclaim.reclaim)
 app.command(rich_help_panel=_LOOK)(_merkle.merkle)
@@ -113,6 +116,7 @@ app.command(rich_help_panel=_USE)(_typed.expire)
 app.command(rich_help_panel=_USE)(_lock.lock)
 app.command(rich_help_panel=_USE)(_resolve.resolve)
 app.command(rich_help_panel=_USE)(_scan.scan)
+app.command(rich_help_panel=_USE)(_find.find)
 app.command("range", rich_help_panel=_USE)(_collections.read_range)
 app.command(rich_help_panel=_USE)(_collections.collections)
 app.command(rich_help_panel=_USE)(_changes.changes)

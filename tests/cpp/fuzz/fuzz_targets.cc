@@ -7,11 +7,15 @@
 #include <utility>
 
 #include "dynakv/adapters/beast/beast_http.h"
+#include "dynakv/adapters/json/json_parser.h"
 #include "dynakv/adapters/openssl/openssl_digest.h"
 #include "dynakv/adapters/openssl/openssl_tls.h"
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/adapters/wire/wire_sampler.h"
 #include "dynakv/base/check.h"
+#include "dynakv/domain/index/index_entries.h"
+#include "dynakv/domain/index/index_query.h"
+#include "dynakv/domain/layout/bucket_indexes.h"
 #include "dynakv/domain/layout/layout_steps.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/object/context_token.h"
@@ -225,6 +229,43 @@ void read_cursor(BytesView input) {
   (void)FeedReader({.bucket = "votes"}, *cursor).next({}, kLayout);
 }
 
+// ---------------------------------------------------------------- indexes
+
+/// An index, a line break, and a value.
+std::vector<Bytes> sample_indexed_values() {
+  return {
+      "a.b|c,t:time,d:decimal\n"
+      R"({"a":[{"b":[1,-2.5e3,"x\u0000"]},{"c":null}],"t":"2026-01-02T03:04:05.6+01:00","d":"1E+2"})",
+      "n\\.m\n"
+      R"({"n.m":[NaN,1e999,"\ud83d",true,[0]],"n.m":{}})"};
+}
+
+/// A query for everything returns a value at exactly one of its entries, if it has any.
+void extract_entries(BytesView input) {
+  const std::size_t line_end = std::min(input.find('\n'), input.size());
+  const BytesView value = input.substr(line_end);
+  (void)IndexQuery::make(parse_json, "a:time,b", {Bytes(input), Bytes(value)});
+  const auto index = parse_index(input.substr(0, line_end));
+  if (!index) return;
+  DYNAKV_CHECK(parse_index(index->name).value().name == index->name);
+  IndexExtractor extractor(parse_json);
+  extractor.add(*index);
+  Object object;
+  object.put({}, {ActorId{9}, 1}, {Bytes(value)});
+  const auto entries = extractor.entries_of("key", encode_object(object)).value().front();
+  for (const bool is_reversed : {false, true}) {
+    IndexQuery query =
+        IndexQuery::make(parse_json, index->name, {.is_reversed = is_reversed}).value();
+    const auto is_place = [&](const Bytes& entry) {
+      DYNAKV_CHECK(key_of_entry(entry) == "key");
+      return query.admits(entry, {&value, 1});
+    };
+    // Each entry costs a parse.
+    if (entries.size() > 64) continue;
+    DYNAKV_CHECK(std::ranges::count_if(entries, is_place) == (entries.empty() ? 0 : 1));
+  }
+}
+
 // ---------------------------------------------------------------- layouts
 
 Layout with_users() { return with_user(sample_layout(), "alice", {{Right::admin, "*"}}).value(); }
@@ -233,6 +274,7 @@ std::vector<Bytes> sample_layouts() {
   const Bytes digest(kPasswordDigestBytes, 'x');
   return {encode_layout(sample_layout()), encode_layout(with_users()),
           encode_layout(layout_with_feed()),
+          encode_layout(with_index(sample_layout(), "orders", "a.b|c,t:time").value()),
           encode_layout(with_password(with_users(), "alice", digest).value())};
 }
 
@@ -287,6 +329,7 @@ void start_with_record(BytesView input) {
   options.name = "n0";
   options.address = "n0:1";
   options.ring_source = shared_ring;
+  options.parse_json = parse_json;
   NodeCore core(options, store, Random(1));
   Outbox out;
   (void)core.start({Instant{1'000'000'000}, WallTime{1'700'000'000'000}}, {"boot-1", "place-1"},
@@ -421,6 +464,7 @@ constexpr std::array kTargets = {
     Target{"context", read_context, sample_contexts},
     Target{"token", read_token, sample_tokens},
     Target{"cursor", read_cursor, sample_cursors},
+    Target{"index", extract_entries, sample_indexed_values},
     Target{"layout", read_layout, sample_layouts},
     Target{"next_layout", read_next_layout, sample_next_layouts},
     Target{"node_state", start_with_record, sample_states, 500},

@@ -16,6 +16,7 @@
 #include <variant>
 #include <vector>
 
+#include "dynakv/adapters/json/json_parser.h"
 #include "dynakv/adapters/memory/memory_store.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/protocol/client/client_session.h"
@@ -94,6 +95,7 @@ class CoreCluster {
     options.contact_points = n.contact_points;
     options.protocol = protocol;
     options.interpreter = interpreter;
+    options.parse_json = parse_json;
     options.ring_source = ring_source;
     options.effects_wait_for_sync = effects_wait_for_sync;
     n.core = std::make_unique<NodeCore>(options, *n.store,

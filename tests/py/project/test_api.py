@@ -138,7 +138,7 @@ dynakv\._core\..*\._pybind11_conduit_v1_
 dynakv\._core\..*\.__(lt|le|gt|ge|ne|setstate|getstate)__
 dynakv\._core\.(HoldingFields|ReportFields|PeerFields|RangeFields|SiblingFields|StatusFields)
 dynakv\._core\.(Batch|Client|Context|Got|Layout|Member|Node|SimSnapshot|Simulation)
-dynakv\._core\.(Completions|FeedReader|KeptStore|RestoreWrites|StoredCopies|Wrote)
+dynakv\._core\.(Completions|FeedReader|IndexQuery|KeptStore|RestoreWrites|StoredCopies|Wrote)
 dynakv\._core\.NodeOptions.*
 """
 

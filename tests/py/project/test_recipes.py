@@ -133,22 +133,6 @@ def test_the_queue_skips_no_job(dynakv_sim):
     assert [item.key for item in queues["reader"].range()] == [b"head", b"tail"]
 
 
-@pytest.mark.dynakv(nodes=5, buckets={"users": STRONG, "by_city": STRONG})
-def test_the_index_finds_every_user_in_one_city(dynakv_sim):
-    users, by_city = handles(dynakv_sim, "users"), handles(dynakv_sim, "by_city")
-    page = "docs/guides/recipes.md"
-    recipes = {it: functions_of(page, users=users[it], by_city=by_city[it]) for it in users}
-    cities = ["Oslo", "Rome"]
-
-    def step(name, number):
-        recipes[name]["save"](f"user{number // 12}", random.choice(cities))
-
-    race(dynakv_sim, step)
-    stored = {(it.value["city"], it.key.decode()) for it in users["reader"].scan()}
-    living_in = recipes["reader"]["living_in"]
-    assert {(city, name) for city in cities for name in living_in(city)} == stored > set()
-
-
 @pytest.mark.dynakv(nodes=5, buckets=load("chat_inbox").BUCKETS)
 def test_a_chat_keeps_every_message(dynakv_sim):
     chat = load("chat_inbox").Chat

@@ -43,6 +43,7 @@ ADAPTER_LIBRARIES = {
     "openssl": ("openssl/",),
     "beast": ("boost/beast/",),
     "lua": ("lua5.1/",),
+    "json": ("rapidjson/",),
 }
 
 # Folder -> rule. Keys are relative to cpp/.
@@ -67,6 +68,7 @@ LAYERS = {
     "dynakv/sim": Layer(
         uses("base", "domain", "protocol"),
         headers=uses(
+            "dynakv/adapters/json/json_parser.h",
             "dynakv/adapters/memory/memory_store.h",
             "dynakv/adapters/wire/wire_codec.h",
             "dynakv/adapters/wire/wire_sampler.h",
@@ -79,6 +81,7 @@ LAYERS = {
     "dynakv/bindings": Layer(
         uses("base", "domain", "protocol", "node", "sim"),
         headers=uses(
+            "dynakv/adapters/json/json_parser.h",
             "dynakv/adapters/memory/memory_store.h",
             "dynakv/adapters/openssl/openssl_certificates.h",
             "dynakv/adapters/system/os.h",
@@ -119,10 +122,10 @@ LAYERS = {
 # The feature folders of a layer, in order: a file may include its own folder, the folders before
 # it, and the files at the top of the layer.
 FEATURES = {
-    "dynakv/domain": "object bucket strong layout membership",
+    "dynakv/domain": "object bucket index strong layout membership",
     "dynakv/protocol": "config messages operations routing machine storage identity membership "
     "requests containers strong repair client core",
-    "dynakv/adapters": "system memory wire asio openssl beast rocksdb lua",
+    "dynakv/adapters": "system memory json wire asio openssl beast rocksdb lua",
     "dynakv/sim": "linearizability cluster plan oracle faults workloads run",
     "dynakv/node": "support net disk observe frontend api http resp server client",
     "dynakv/bindings": "common client admin server sim module",

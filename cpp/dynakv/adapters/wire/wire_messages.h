@@ -150,6 +150,8 @@ struct WireBytesMin<DatabaseReplica> : std::integral_constant<std::size_t, 19> {
 template <>
 struct WireBytesMin<JournalState> : std::integral_constant<std::size_t, 25> {};
 template <>
+struct WireBytesMin<IndexState> : std::integral_constant<std::size_t, 5> {};
+template <>
 struct WireBytesMin<HotKey> : std::integral_constant<std::size_t, 10> {};
 template <>
 struct WireBytesMin<Traffic> : std::integral_constant<std::size_t, 25> {};

@@ -10,6 +10,7 @@
 #include "dynakv/bindings/common/bind_errors.h"
 #include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/layout/bucket_indexes.h"
 #include "dynakv/domain/layout/dead_members.h"
 #include "dynakv/domain/layout/next_layout.h"
 #include "dynakv/domain/layout/plan_report.h"
@@ -42,6 +43,17 @@ std::shared_ptr<LayoutView> clear_bucket(const LayoutView& view, const py::bytes
   const ClearRequest request{bucket.cast<std::string>(), drop,
                              static_cast<LayoutVersion>(known_to_all)};
   return view_of_next(with_clear(view.layout(), request));
+}
+
+std::shared_ptr<LayoutView> change_index(const LayoutView& view, const Bytes& bucket,
+                                         const Bytes& index, bool exists) {
+  return view_of_next((exists ? with_index : without_index)(view.layout(), bucket, index));
+}
+
+std::vector<std::string> index_names(const LayoutView& view, const Bytes& bucket) {
+  std::vector<std::string> names;
+  for (const BucketIndex& index : indexes_of(view.layout(), bucket)) names.push_back(index.name);
+  return names;
 }
 
 std::shared_ptr<LayoutView> accept_loss(const LayoutView& view, const py::bytes& bucket) {
@@ -158,6 +170,8 @@ void bind_layout_changes(py::module_& module, LayoutClass& layout) {
            "The next layout, which changes a bucket's properties or starts a change of its n.")
       .def("with_clear", &clear_bucket, py::arg("bucket"), py::arg("drop"), py::arg("known_to_all"),
            "The next layout, in which the bucket is cleared or dropped.")
+      .def("indexes", &index_names, py::arg("bucket"), "The names of a bucket's indexes.")
+      .def("_with_index", &change_index, py::arg("bucket"), py::arg("index"), py::arg("exists"))
       .def("_with_accepted_loss", &accept_loss, py::arg("bucket"))
       .def("with_user", &change_user, py::arg("user"), py::arg("grants"),
            "The next layout, in which the user has exactly these grants.")

@@ -42,6 +42,14 @@ py::list next_copies(StoredCopies& copies, std::size_t count_max) {
   return to_list(unwrap(std::move(found)));
 }
 
+py::list index_findings(const StoredCopies& copies) {
+  py::list findings;
+  for (const auto& [bucket, index, expected, stored] : copies.index_findings()) {
+    findings.append(py::make_tuple(py::bytes(bucket), index, expected, stored));
+  }
+  return findings;
+}
+
 py::list hint_owners(StoredCopies& copies) {
   py::list owners;
   for (const NodeId& owner : unwrap(copies.hint_owners())) owners.append(to_string(owner));
@@ -72,6 +80,8 @@ void bind_store(py::module_& module) {
             return std::make_shared<LayoutView>(std::make_shared<const Layout>(copies.layout()));
           })
       .def("next", &next_copies, py::arg("count_max"))
+      .def("audit_indexes", [](StoredCopies& copies) { unwrap(copies.audit_indexes()); })
+      .def("index_findings", &index_findings)
       .def("hint_owners", &hint_owners)
       .def("next_hints", &next_hints, py::arg("owner"), py::arg("count_max"))
       .def("incomplete_slots", &incomplete_slots);

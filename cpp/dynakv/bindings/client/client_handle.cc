@@ -153,6 +153,14 @@ py::list to_list(const std::vector<JournalState>& journals) {
   return list;
 }
 
+py::list to_list(const std::vector<IndexState>& indexes) {
+  py::list list;
+  for (const auto& [bucket, name, slots_unbuilt, is_corrupt] : indexes) {
+    list.append(py::make_tuple(py::bytes(bucket), py::bytes(name), slots_unbuilt, is_corrupt));
+  }
+  return list;
+}
+
 py::tuple to_object(const NodeActivity& activity) {
   py::list databases;
   for (const DatabaseReplica& each : activity.databases) {
@@ -205,6 +213,7 @@ py::object to_object(StatusReply& reply, const Layout* layout) {
   if (reply.has_activity) {
     fields["activity"] = to_object(reply.activity);
     fields["journals"] = to_list(reply.activity.journals);
+    fields["indexes"] = to_list(reply.activity.indexes);
   }
   return fields;
 }

@@ -8,6 +8,7 @@
 #include "dynakv/bindings/admin/bind_store.h"
 #include "dynakv/bindings/client/bind_client.h"
 #include "dynakv/bindings/client/bind_feed.h"
+#include "dynakv/bindings/client/bind_indexes.h"
 #include "dynakv/bindings/client/bind_results.h"
 #include "dynakv/bindings/client/bind_strong.h"
 #include "dynakv/bindings/client/bind_watch.h"
@@ -55,6 +56,7 @@ PYBIND11_MODULE(_core, module) {
   dynakv::bind_strong(module);
   dynakv::bind_watch(module);
   dynakv::bind_feed(module);
+  dynakv::bind_indexes(module);
   dynakv::bind_node(module);
   dynakv::bind_sim(module);
   dynakv::bind_sim_runs(module);

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/layout/bucket_indexes.h"
 #include "dynakv/domain/layout/feeds.h"
 #include "dynakv/domain/layout/next_layout.h"
 
@@ -41,7 +42,9 @@ Result<Layout> with_clear(const Layout& parent, const ClearRequest& request, con
                    "or declare it dead");
   }
   restart_feed(bucket, next);
+  restart_indexes(bucket, next);
   if (!request.is_drop) return next;
+  next.indexes.erase(bucket);
   next.buckets.erase(bucket);
   forget_departures_without_feeds(next);
   const bool needs_fewer_owners = next.copies_max() < parent.copies_max();

@@ -30,7 +30,6 @@ Status check_feeds(const Layout& parent, const Layout& next);
 /// Whether a feed of `next` did not exist in `parent`.
 bool enables_feed(const Layout& parent, const Layout& next);
 
-/// What a client of the previous release can decode.
 Layout without_feeds(Layout layout);
 
 /// feeds := departures:varint last:varint count:varint (bucket:string bytes:varint since:varint)*

@@ -7,6 +7,7 @@
 
 #include "dynakv/base/byte_io.h"
 #include "dynakv/base/find_sorted.h"
+#include "dynakv/domain/layout/bucket_indexes.h"
 #include "dynakv/domain/layout/datacenters.h"
 #include "dynakv/domain/layout/feeds.h"
 #include "dynakv/domain/object/item_key.h"
@@ -25,16 +26,16 @@ constexpr std::uint8_t kLayoutFormatOldest = 1;
 constexpr std::uint8_t kLayoutHasUsers = 0x80;
 constexpr std::uint8_t kLayoutHasPasswords = 0x40;
 constexpr std::uint8_t kLayoutHasClears = 0x20;
-constexpr std::uint8_t kLayoutHasFeeds = 0x10;
+constexpr std::uint8_t kLayoutHasFeedsOrIndexes = 0x10;
 constexpr std::uint8_t kLayoutFlags =
-    kLayoutHasUsers | kLayoutHasPasswords | kLayoutHasClears | kLayoutHasFeeds;
+    kLayoutHasUsers | kLayoutHasPasswords | kLayoutHasClears | kLayoutHasFeedsOrIndexes;
 constexpr std::size_t kClearBytesMin = 3;
 constexpr std::size_t kMemberBytesMin = 23;
 constexpr std::size_t kBucketBytesMin = 7;
 
 std::uint8_t flags_of(const Layout& layout) {
-  const std::uint8_t others =
-      (layout.clears.empty() ? 0 : kLayoutHasClears) | (layout.has_feeds() ? kLayoutHasFeeds : 0);
+  const std::uint8_t others = (layout.clears.empty() ? 0 : kLayoutHasClears) |
+                              (layout.has_feeds_or_indexes() ? kLayoutHasFeedsOrIndexes : 0);
   if (layout.users.empty()) return others;
   return others | kLayoutHasUsers | (has_passwords(layout.users) ? kLayoutHasPasswords : 0);
 }
@@ -279,7 +280,10 @@ Bytes encode(const Layout& layout, bool with_addresses) {
   if (format >= kLayoutFormatMoved) write_move(layout, out);
   if (!layout.users.empty()) write_users(layout.users, out);
   if (!layout.clears.empty()) write_clears(layout.clears, out);
-  if (layout.has_feeds()) write_feeds(layout, out);
+  if (layout.has_feeds_or_indexes()) {
+    write_feeds(layout, out);
+    write_indexes(layout, out);
+  }
   return bytes;
 }
 
@@ -396,11 +400,17 @@ bool have_same_digest(const Layout& a, const Layout& b) {
   return a.version == b.version && a.parent == b.parent && a.cluster == b.cluster &&
          a.buckets == b.buckets && a.users == b.users && a.assignment == b.assignment &&
          a.move == b.move && a.clears == b.clears && a.departures == b.departures &&
+         a.indexes == b.indexes &&
          std::equal(a.members.begin(), a.members.end(), b.members.begin(), b.members.end(),
                     is_alike);
 }
 
 Bytes encode_layout(const Layout& layout) { return encode(layout, true); }
+
+Layout without_feeds_and_indexes(Layout layout) {
+  layout.indexes.clear();
+  return without_feeds(std::move(layout));
+}
 
 bool has_users(BytesView encoded_layout) { return has_flag(encoded_layout, kLayoutHasUsers); }
 
@@ -441,7 +451,10 @@ Result<Layout> decode_layout(BytesView bytes) {
   if (format >= kLayoutFormatMoved) layout.move = read_move(layout, in);
   if (has_users(bytes)) layout.users = read_users(has_flag(bytes, kLayoutHasPasswords), in);
   if (has_flag(bytes, kLayoutHasClears)) layout.clears = read_clears(layout.version, in);
-  if (has_flag(bytes, kLayoutHasFeeds)) read_feeds(in, layout);
+  if (has_flag(bytes, kLayoutHasFeedsOrIndexes)) {
+    read_feeds(in, layout);
+    read_indexes(in, layout);
+  }
   if (flags != flags_of(layout)) in.refuse();
   const bool has_its_format =
       format == kLayoutFormatOldest ? to_number(layout.version) <= 1 : format == format_of(layout);

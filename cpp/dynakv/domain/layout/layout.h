@@ -99,6 +99,18 @@ struct Departures {
   bool operator==(const Departures&) const = default;
 };
 
+/// A secondary index (bucket_indexes.h).
+struct BucketIndex {
+  /// Its entries are stored under this number, which no other index ever has.
+  std::uint64_t id = 0;
+  /// IndexDefinition::name
+  Bytes name;
+
+  bool operator==(const BucketIndex&) const = default;
+};
+/// No list is empty.
+using IndexMap = std::map<Bytes, std::vector<BucketIndex>, std::less<>>;
+
 struct Layout {
   LayoutVersion version{};
   /// link_of() the layout that this one was made from; zero for the first.
@@ -116,6 +128,7 @@ struct Layout {
   Users users;
   BucketClears clears;
   Departures departures;
+  IndexMap indexes;
 
   const Member* find(const NodeId& id) const;
   const Member* find_by_name(const std::string& name) const;
@@ -144,6 +157,8 @@ struct Layout {
   bool has_feeds() const {
     return std::ranges::any_of(buckets, [](const auto& each) { return each.second.has_feed(); });
   }
+  /// The previous release can decode neither.
+  bool has_feeds_or_indexes() const { return !indexes.empty() || has_feeds(); }
   /// The name under which `buckets` lists the keyspace's properties.
   BytesView listed_name_of(BytesView keyspace) const {
     const BytesView name = bucket_of_keyspace(keyspace);
@@ -204,7 +219,7 @@ bool have_same_digest(const Layout& a, const Layout& b);
 ///               users?                                  users.h; format | 0x80: there are some,
 ///                                                       | 0x40: with passwords
 ///               (pruned_until:varint count:varint clear*)?   format | 0x20
-///               feeds?                                  feeds.h; format | 0x10
+///               (feeds indexes)?                        feeds.h, bucket_indexes.h; format | 0x10
 /// clear      := bucket:string version:varint
 /// moves      := (gap:varint owners)* 0:u8               slots that have other owners too
 /// owners     := owner*                                  places among the members: u8, or u16
@@ -217,6 +232,8 @@ bool have_same_digest(const Layout& a, const Layout& b);
 ///               (single_partition:u8 loss_accepted_at:u32)?       if the kind is strong
 /// string     := length:varint byte*
 Bytes encode_layout(const Layout& layout);
+/// What a client of the previous release can decode.
+Layout without_feeds_and_indexes(Layout layout);
 /// Whether there are users in it.
 bool has_users(BytesView encoded_layout);
 /// Errors: corruption.

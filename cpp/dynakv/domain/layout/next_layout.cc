@@ -7,6 +7,7 @@
 
 #include "dynakv/domain/layout/bucket_clears.h"
 #include "dynakv/domain/layout/bucket_copies.h"
+#include "dynakv/domain/layout/bucket_indexes.h"
 #include "dynakv/domain/layout/datacenters.h"
 #include "dynakv/domain/layout/feeds.h"
 #include "dynakv/domain/layout/layout_steps.h"
@@ -132,6 +133,7 @@ Result<Layout> next_layout(const Layout& parent, std::vector<Member> members) {
   next->parent = link_of(parent);
   next->clears = parent.clears;
   next->departures = parent.departures;
+  next->indexes = parent.indexes;
   next->assignment = plan_owners(assignment_of(parent), next->members,
                                  static_cast<std::size_t>(next->copies_max()));
   return next;
@@ -204,6 +206,7 @@ Status check_next(const Layout& parent, const Layout& next, const Ring* ring) {
     return refuse("the proposed layout is not the successor of the cluster's current layout");
   if (const Status valid = validate(next.users); !valid) return valid;
   if (next.clears != parent.clears) return check_clear(parent, next, ring);
+  if (next.indexes != parent.indexes) return check_index_change(parent, next);
   if (!has_same_places(parent, next)) {
     if (next.users != parent.users)
       return refuse("users and slot owners cannot change in the same layout version");

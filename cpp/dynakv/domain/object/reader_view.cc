@@ -45,6 +45,14 @@ std::vector<ShownSibling> shown_siblings(const Object& object, WallTime wall, St
   return shown;
 }
 
+std::vector<BytesView> visible_values(const Object& object, WallTime wall) {
+  std::vector<BytesView> values;
+  for (const Sibling& sibling : object.siblings()) {
+    if (is_visible(sibling, wall)) values.emplace_back(sibling.payload.value);
+  }
+  return values;
+}
+
 const Sibling* only_sibling(const Object& object, WallTime wall, Stamps stamps) {
   if (object.siblings().size() == 1) {
     const Sibling& only = object.siblings().front();

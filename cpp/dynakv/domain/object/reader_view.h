@@ -32,6 +32,9 @@ enum class Stamps : std::uint8_t { ignored, distinguish };
 std::vector<ShownSibling> shown_siblings(const Object& object, WallTime wall,
                                          Stamps stamps = Stamps::ignored);
 
+/// The bytes of those values, repeats included.
+std::vector<BytesView> visible_values(const Object& object, WallTime wall);
+
 /// The sibling, if a reader may see exactly one: the cheap way to what most reads want.
 const Sibling* only_sibling(const Object& object, WallTime wall, Stamps stamps);
 inline const Bytes* only_value(const Object& object, WallTime wall) {

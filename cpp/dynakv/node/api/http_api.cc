@@ -61,6 +61,8 @@ constexpr ApiRoute kApiRoutes[] = {
      " start stop prefix limit cursor r w sloppy timeout "},
     {"GET", "buckets/B/collections", api::list_collections, " limit after cursor r "},
     {"GET", "buckets/B/changes", api::list_changes, " cursor existing limit wait "},
+    {"GET", "buckets/B/matches", api::list_matches,
+     " index equal start stop prefix reverse limit cursor r timeout "},
     {"POST", "batch", api::run_batch, " r w sloppy timeout "},
     {"GET", "openapi.json", api::describe_api, " "},
 };

@@ -60,6 +60,9 @@ Task<HttpAnswer> delete_items(RoutedCall& call);
 // feed_routes.cc
 Task<HttpAnswer> list_changes(RoutedCall& call);
 
+// index_routes.cc
+Task<HttpAnswer> list_matches(RoutedCall& call);
+
 // typed_routes.cc
 Task<HttpAnswer> get_typed(RoutedCall& call);
 Task<HttpAnswer> operate(RoutedCall& call);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "dynakv/adapters/json/json_parser.h"
 #include "dynakv/adapters/rocksdb/rocksdb_reader.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
@@ -86,6 +87,7 @@ Result<StoredCopy> StoredCopies::copy_of(const Bytes& place, Bytes object) const
 Result<std::vector<StoredCopy>> StoredCopies::next(std::size_t count_max) {
   std::vector<StoredCopy> copies;
   while (copies.empty()) {
+    if (next_.starts_with(kEntryPrefix) && audit_.empty()) break;
     auto records = reader_->scan(Space::objects, next_, count_max, kStoredPageBytes);
     if (!records) return fail(records.error());
     if (records->empty()) break;
@@ -94,12 +96,27 @@ Result<std::vector<StoredCopy>> StoredCopies::next(std::size_t count_max) {
       const auto is_hidden = is_cleared(clears_, *reader_, Space::objects, place);
       if (!is_hidden) return fail(is_hidden.error());
       if (*is_hidden) continue;
+      if (const Status added = audit_.add_record(place, object); !added) return fail(added.error());
+      if (place.starts_with(kEntryPrefix)) continue;
       auto copy = copy_of(place, std::move(object));
       if (!copy) return fail(copy.error());
       copies.push_back(std::move(*copy));
     }
   }
   return copies;
+}
+
+Status StoredCopies::audit_indexes() {
+  for (const auto& [bucket, indexes] : layout_.indexes) {
+    for (const BucketIndex& index : indexes) {
+      const auto record = reader_->get(Space::node_state, index_key(kIndexRecordPrefix, index.id));
+      if (!record) return fail(record.error());
+      if (!*record) continue;
+      if (Status added = audit_.add_index(parse_json, bucket, index, **record); !added)
+        return added;
+    }
+  }
+  return {};
 }
 
 Result<std::vector<NodeId>> StoredCopies::hint_owners() {

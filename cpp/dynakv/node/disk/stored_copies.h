@@ -14,6 +14,7 @@
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
 #include "dynakv/domain/layout/layout.h"
+#include "dynakv/protocol/storage/index_audit.h"
 #include "dynakv/protocol/storage/pending_clears.h"
 
 namespace dynakv {
@@ -45,6 +46,10 @@ class StoredCopies {
   /// The next copies: at most `count_max`, and about 256 KiB unless one is larger. Empty at the
   /// end. Errors: corruption, storage.
   Result<std::vector<StoredCopy>> next(std::size_t count_max);
+  /// Makes next() also compare the indexes with the objects. Call it first. Errors: as for next().
+  Status audit_indexes();
+  /// REQUIRES: next() has reached the end.
+  std::vector<IndexAudit::Finding> index_findings() const { return audit_.findings(); }
   /// The nodes for which this one keeps hints. Errors: as for next().
   Result<std::vector<NodeId>> hint_owners();
   /// As next(), of the hints for one owner.
@@ -66,6 +71,7 @@ class StoredCopies {
   Layout layout_;
   /// What they hide is left out.
   PendingClears clears_;
+  IndexAudit audit_;
   Bytes next_;
   /// By owner.
   std::map<NodeId, Bytes> next_hint_;

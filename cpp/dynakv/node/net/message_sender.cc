@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "dynakv/domain/layout/feeds.h"
+#include "dynakv/domain/layout/layout.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/routing/request_error.h"
 
@@ -41,8 +41,8 @@ bool MessageSender::finds_no_room(const NodeId& to, const Message& message) {
 void MessageSender::adapt_layout(LayoutReply& reply, const NodeId& to) const {
   const PeerTable::Peer* peer = links_.peers().find(to);
   if (peer == nullptr || peer->wire_version >= kFeedsSince || !peer->is_client) return;
-  if (auto layout = decode_layout(reply.layout); layout && layout->has_feeds()) {
-    reply.layout = encode_layout(without_feeds(std::move(*layout)));
+  if (auto layout = decode_layout(reply.layout); layout && layout->has_feeds_or_indexes()) {
+    reply.layout = encode_layout(without_feeds_and_indexes(std::move(*layout)));
   }
 }
 

@@ -12,6 +12,7 @@
 #include "dynakv/adapters/transport.h"
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/base/types.h"
+#include "dynakv/protocol/messages/any_message.h"
 
 namespace dynakv {
 
@@ -61,7 +62,7 @@ class PeerTable {
   std::uint8_t version_with(const NodeId& id) const;
   /// False: the peer runs the previous release, which has no such message.
   bool knows(const NodeId& id, const Body& body) const {
-    const std::uint8_t first = row_of(body).since;
+    const std::uint8_t first = first_version_of(body);
     return first == kWireVersionOldest || first <= version_with(id);
   }
 

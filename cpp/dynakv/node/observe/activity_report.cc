@@ -14,11 +14,13 @@ StatusReply activity_reply(const NodeCore& core, NodeActivity activity, const Cl
   reply.activity = std::move(activity);
   reply.activity.databases = core.database_replicas();
   reply.activity.journals = core.journals();
+  reply.activity.indexes = core.indexes();
   const auto is_hidden = [&](const auto& each) {
     return !check_right(layout, proof, NeededRight{Right::read, each.bucket});
   };
   std::erase_if(reply.activity.databases, is_hidden);
   std::erase_if(reply.activity.journals, is_hidden);
+  std::erase_if(reply.activity.indexes, is_hidden);
   std::erase_if(reply.activity.hot_keys, is_hidden);
   std::erase_if(reply.activity.large_keys, is_hidden);
   return reply;

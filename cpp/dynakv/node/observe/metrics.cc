@@ -41,6 +41,11 @@ constexpr MetricRow kRows[] = {
      "Slots whose copied keys may not be in the journals yet, summed over the feeds."},
     {"feed_keys_listed", "dynakv_feed_keys_listed_total",
      "Copied keys that were journaled because their slot's owners differed."},
+    {"index_slots_unbuilt", "dynakv_index_slots_unbuilt",
+     "Slots whose objects may lack their entries, summed over the indexes."},
+    {"indexes_to_erase", "dynakv_indexes_to_erase", "Dropped indexes that still have entries."},
+    {"indexes_corrupt", "dynakv_indexes_corrupt",
+     "Indexes in which a query has met a corrupt entry; drop and create them again."},
     // Strong buckets.
     {"strong_proposals", "dynakv_strong_proposals_total",
      "Proposals for strong partitions made by this node; each holds one or more operations."},

@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "dynakv/adapters/json/json_parser.h"
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/adapters/system/system_directories.h"
 #include "dynakv/base/spare_blocks.h"
@@ -109,6 +110,7 @@ Status NodeLoop::start_core(const StartEvidence& evidence, Random random) {
   core_options.accept_backup = options_.accept_backup;
   interpreter_ = resp::make_interpreter(options_.script_timeout);
   core_options.interpreter = interpreter_.get();
+  core_options.parse_json = parse_json;
   core_options.protocol = options_.protocol;
   core_options.protocol.summaries.is_on &= store_->is_on_disk();
   core_options.effects_wait_for_sync = options_.durability == Durability::group;

@@ -121,7 +121,7 @@ void ClientSession::start(Now now, OperationId id, AnyOperation&& operation, Out
     pending.write_id = write_of(random_.next());
   } else if (const auto* scan = std::get_if<ScanOperation>(&pending.what)) {
     const Bytes& from = scan->question.from;
-    if (!from.empty())
+    if (!from.empty() && !scan->question.is_query())
       pending.hashes.token = range_of(static_cast<Slot>(slot_of_place(from))).first();
   } else if (const auto* read = std::get_if<RangeOperation>(&pending.what)) {
     pending.hashes = hashes_of(read->bucket, read->key);

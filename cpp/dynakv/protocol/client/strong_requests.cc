@@ -34,7 +34,7 @@ void StrongRequests::prepare(const ClusterView& view, PendingOperation& pending)
   const KeyRef key = scan != nullptr ? KeyRef(scan->question.bucket, {}) : pending.key();
   const BucketProperties* bucket = view.strong_properties_of(key.bucket);
   if (bucket == nullptr || key.bucket.empty() ||
-      (scan != nullptr && !bucket->is_single_partition)) {
+      (scan != nullptr && (!bucket->is_single_partition || scan->question.is_query()))) {
     return;
   }
   const auto* write = std::get_if<WriteOperation>(&pending.what);

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "dynakv/domain/index/json_events.h"
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/protocol/config/options.h"
 
@@ -35,6 +36,8 @@ struct NodeCoreOptions {
   RingSource ring_source;
   /// Runs the operations that requests carry. Null: their senders must run them.
   const Interpreter* interpreter = nullptr;
+  /// Needed only for layouts with indexes.
+  JsonParser parse_json = nullptr;
 };
 
 }  // namespace dynakv

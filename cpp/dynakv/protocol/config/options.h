@@ -261,6 +261,13 @@ struct ErasureOptions {
   Duration interval = milliseconds(3);
 };
 
+/// How indexes are built and erased (IndexBuilder).
+struct IndexOptions {
+  /// Objects of one step on an idle node.
+  std::size_t object_count = 256;
+  Duration interval = milliseconds(3);
+};
+
 /// How a node gives away what it does not own any more (Handover).
 struct HandoverOptions {
   /// Copies on their way to the owners at a time.
@@ -405,6 +412,7 @@ struct ProtocolOptions {
   GossipOptions gossip;
   ElectionOptions elections;
   ErasureOptions erasure;
+  IndexOptions indexes;
   SummaryOptions summaries;
   StrongOptions strong;
 };

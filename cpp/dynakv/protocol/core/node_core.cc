@@ -643,6 +643,15 @@ std::vector<JournalState> NodeCore::journals() const {
   return states;
 }
 
+std::vector<IndexState> NodeCore::indexes() const {
+  std::vector<IndexState> states;
+  for (const auto& [id, index] : parts_->objects.indexes().indexes()) {
+    states.push_back({index.bucket, index.definition.name,
+                      static_cast<std::uint16_t>(index.unbuilt.count()), index.is_corrupt});
+  }
+  return states;
+}
+
 std::size_t NodeCore::partitions_behind() const { return parts_->partition_copier.behind_count(); }
 
 bool NodeCore::is_recovering() const { return parts_->identity.is_recovering(); }

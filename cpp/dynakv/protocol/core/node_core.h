@@ -173,6 +173,7 @@ class NodeCore {
   /// See protocol/strong/catch_up/database_replicas.h.
   std::vector<DatabaseReplica> database_replicas() const;
   std::vector<JournalState> journals() const;
+  std::vector<IndexState> indexes() const;
   /// A timer that is due at once, and need not wait until the step is durable.
   std::optional<TimerId> early_timer() const;
   /// Strong partitions in which it has missed effects, as far as it knows.

@@ -33,6 +33,7 @@
 #include "dynakv/protocol/repair/feed_lister.h"
 #include "dynakv/protocol/repair/handover.h"
 #include "dynakv/protocol/repair/hinted_handoff.h"
+#include "dynakv/protocol/repair/index_builder.h"
 #include "dynakv/protocol/repair/reaper.h"
 #include "dynakv/protocol/repair/recovery.h"
 #include "dynakv/protocol/repair/recovery_source.h"
@@ -154,11 +155,14 @@ struct NodeCore::Parts {
       .tombstones = tombstones,
       .options = options.protocol.objects,
       .summaries = options.protocol.summaries,
+      .parse_json = options.parse_json,
   }};
   FeedJournals journals{store, identity, view, random.stream("feeds")};
   SummaryKeeper summaries{trees, objects.census(), options.protocol};
   HintTable hints{store, random.stream("hint actors"), options.protocol.hints};
-  ScanReplica scan_replica{identity, store, objects, options.protocol.scans};
+  IndexReplica index_replica{{identity, view, store, objects.indexes(), options.protocol.scans,
+                              [this](BytesView bucket) { return voter.lacking_slots(bucket); }}};
+  ScanReplica scan_replica{identity, store, objects, index_replica, options.protocol.scans};
   RangeReplica range_replica{{identity, view, store, objects, options.protocol.scans}};
   Membership membership;
   Leftovers leftovers;
@@ -188,6 +192,8 @@ struct NodeCore::Parts {
       .view = view,
       .membership = membership,
   });
+  IndexBuilder& index_builder = add<IndexBuilder>(
+      IndexBuilder::Needs{view, store, objects, foreground, options.protocol.indexes});
   strong::VoterState& voter = add<strong::VoterState>(
       strong::VoterState::Dependencies{identity, view, store, promises, applied});
   strong::PartitionStore partitions{{store, objects, applied, voter, options.protocol.strong}};

@@ -66,6 +66,8 @@ enum class TimerKind : std::uint8_t {
   feed_trimming = 31,
   /// When unlisted slots are compared or listed.
   feed_listing = 32,
+  /// When the next entries of indexes are built or erased.
+  index_build = 33,
 };
 
 /// Setting a timer that is set already replaces it.

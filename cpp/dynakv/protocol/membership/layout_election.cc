@@ -165,6 +165,11 @@ Status LayoutElection::check_wish(const Layout& next) const {
     return fail(ErrorCode::invalid_argument,
                 "a feed needs all members to be upgraded; upgrade and start the others first");
   }
+  if (view_.layout().indexes.empty() && !next.indexes.empty() &&
+      releases_.any_may_lack(kIndexesSince)) {
+    return fail(ErrorCode::invalid_argument,
+                "an index needs all members to be upgraded; upgrade and start the others first");
+  }
   return check_next(view_.layout(), next, &view_.ring());
 }
 
@@ -278,9 +283,11 @@ void LayoutElection::handle_message(Now now, const Origin& from, const LayoutCha
     return refuse(ErrorCode::invalid_argument, "the layout does not belong to this node's cluster");
   }
   if (next->parent != link_of(view_.layout())) {
-    if (view_.layout().has_feeds() && next->parent == link_of(without_feeds(view_.layout()))) {
-      return refuse(ErrorCode::invalid_argument,
-                    "this client is too old to administer a cluster with feeds; upgrade it");
+    if (view_.layout().has_feeds_or_indexes() &&
+        next->parent == link_of(without_feeds_and_indexes(view_.layout()))) {
+      return refuse(
+          ErrorCode::invalid_argument,
+          "this client is too old to administer a cluster with feeds or indexes; upgrade it");
     }
     if (to_number(next->version) <= to_number(view_.version()) + 1) return waiting_.push_back(from);
     return refuse(ErrorCode::stale_layout, "this node has not received the current layout yet");

@@ -2,8 +2,10 @@
 
 #include <type_traits>
 
+#include "dynakv/protocol/messages/client/scan_messages.h"
 #include "dynakv/protocol/messages/message_fields.h"
 #include "dynakv/protocol/messages/messages.h"
+#include "dynakv/protocol/messages/wire_version.h"
 
 namespace dynakv {
 namespace {
@@ -56,6 +58,14 @@ std::size_t message_bytes(const Body& body) {
   ByteCounter counter;
   visit_message([&](const auto& fields) { counter(fields); }, body);
   return counter.bytes();
+}
+
+std::uint8_t first_version_of(const Body& body) {
+  const auto* asked = get_if<ScanRequest>(&body);
+  const auto* passed_on = get_if<ReplicaScan>(&body);
+  const bool is_query = (asked != nullptr && asked->question.is_query()) ||
+                        (passed_on != nullptr && passed_on->question.is_query());
+  return is_query ? kIndexesSince : row_of(body).since;
 }
 
 bool is_bulk(const Body& body) {

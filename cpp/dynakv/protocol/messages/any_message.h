@@ -28,6 +28,10 @@ ExplainRecord* explain_record_of(Body& body);
 /// Approximately, the memory that the message owns outside of the Body.
 std::size_t message_bytes(const Body& body);
 
+/// The first version of the protocol that has the message. An earlier one would take a query for a
+/// scan.
+std::uint8_t first_version_of(const Body& body);
+
 /// Between datacenters, all other messages pass those that carry bulk data.
 bool is_bulk(const Body& body);
 

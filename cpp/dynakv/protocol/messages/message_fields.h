@@ -395,10 +395,15 @@ template <class Archive>
 void serialize(Archive& ar, ScanQuestion& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.prefix, kKeyBytesMax),
      bounded(v.from, kPlaceBytesMax), v.count_max, v.precedes_gets);
+  if (!has_version(ar, kIndexesSince)) return;
+  ar(bounded(v.entries.index, kIndexNameBytesMax));
+  if (v.entries.index.empty()) return;
+  ar(bounded(v.entries.first, kTermBytesMax), bounded(v.entries.last, kTermBytesMax + 1),
+     v.entries.is_reversed);
 }
 template <class Archive>
 void serialize(Archive& ar, ListedName& v) {
-  ar(bounded(v.name, kStoredKeyBytesMax));
+  ar(bounded(v.name, kEntryBytesMax));
 }
 template <class Archive>
 void serialize(Archive& ar, ScanRequest& v) {
@@ -638,6 +643,11 @@ void serialize(Archive& ar, JournalState& v) {
   ar(bounded(v.bucket, kBucketNameBytesMax), v.floor, v.end, v.oldest_ms);
 }
 template <class Archive>
+void serialize(Archive& ar, IndexState& v) {
+  ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.name, kIndexNameBytesMax), v.slots_unbuilt,
+     v.is_corrupt);
+}
+template <class Archive>
 void serialize(Archive& ar, HotKey& v) {
   ar(bounded(v.bucket, kBucketNameBytesMax), bounded(v.key, kKeyBytesMax), v.per_minute);
 }
@@ -653,6 +663,7 @@ void serialize(Archive& ar, StatusReply& v) {
   ar(v.has_activity, v.activity.databases, v.activity.hot_keys, v.symptom, v.activity.large_keys,
      v.activity.users, v.activity.buckets);
   if (has_version(ar, kFeedsSince)) ar(v.activity.journals);
+  if (has_version(ar, kIndexesSince)) ar(v.activity.indexes);
 }
 template <class Archive>
 void serialize(Archive& ar, MemberState& v) {

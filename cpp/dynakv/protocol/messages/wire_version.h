@@ -24,6 +24,8 @@ inline constexpr std::uint8_t kPremiseSince = 14;
 inline constexpr std::uint8_t kStampsSince = 14;
 /// Buckets may have change feeds.
 inline constexpr std::uint8_t kFeedsSince = 14;
+/// Buckets may have indexes.
+inline constexpr std::uint8_t kIndexesSince = 14;
 /// A former owner asks for pages of objects.
 inline constexpr std::uint8_t kHeldObjectsSince = 14;
 

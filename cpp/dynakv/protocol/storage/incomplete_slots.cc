@@ -84,6 +84,16 @@ Result<SlotSet> set_of(const std::vector<SlotRange>& ranges) {
   return slots;
 }
 
+SlotSet read_slot_bits(ByteReader& in) {
+  const BytesView bits = in.string();
+  SlotSet slots;
+  if (!bits.empty() && bits.size() != kSlotCount / 8) in.refuse();
+  for (std::size_t slot = 0; in.ok() && slot < bits.size() * 8; ++slot) {
+    slots[slot] = (static_cast<unsigned char>(bits[slot / 8]) >> (slot % 8) & 1) != 0;
+  }
+  return slots;
+}
+
 Bytes bits_of(const SlotSet& slots) {
   if (slots.none()) return {};
   Bytes bits(kSlotCount / 8, '\0');

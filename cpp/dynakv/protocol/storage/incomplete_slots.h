@@ -22,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include "dynakv/base/byte_io.h"
 #include "dynakv/base/result.h"
 #include "dynakv/base/time.h"
 #include "dynakv/base/types.h"
@@ -43,6 +44,8 @@ Result<SlotSet> set_of(const std::vector<SlotRange>& ranges);
 
 /// One bit for each slot, in each byte the lowest first; empty when there are none.
 Bytes bits_of(const SlotSet& slots);
+/// Reads them as a string.
+SlotSet read_slot_bits(ByteReader& in);
 
 /// For each bucket of a layout, kOtherBuckets included.
 using SlotsByBucket = std::map<Bytes, SlotSet, std::less<>>;

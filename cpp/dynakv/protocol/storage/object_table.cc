@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "dynakv/base/check.h"
+#include "dynakv/domain/index/index_canary.h"
 #include "dynakv/domain/object/entry.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
@@ -49,7 +50,8 @@ ObjectTable::ObjectTable(const Needs& needs)
               [this](RecentObject& object) { versions_.note(object); }),
       versions_(std::min(needs.options.version_bytes, needs.options.cache_bytes / 2),
                 needs.options.small_bytes_max),
-      census_(needs.store, needs.summaries) {}
+      census_(needs.store, needs.summaries),
+      indexes_(needs.store, needs.parse_json) {}
 
 ObjectTable::Place ObjectTable::find(const KeyRef& key) {
   RecentObject* recent = recent_.find(key);
@@ -92,13 +94,13 @@ inline void ObjectTable::remember(Place& place, BytesView encoded, const Hash128
 
 std::optional<SimpleObject> ObjectTable::version_of(const KeyRef& key) const {
   auto version = versions_.find(key);
-  if (!version) return std::nullopt;
+  if (!version || indexes_.covers(key.bucket)) return std::nullopt;
   return std::move(version->object);
 }
 
 bool ObjectTable::replaces_version(const KeyRef& key, const ObjectOutline& incoming) const {
   const auto version = versions_.find(key);
-  return version && incoming.replaces(version->object.context);
+  return version && incoming.replaces(version->object.context) && !indexes_.covers(key.bucket);
 }
 
 void ObjectTable::expect(std::span<const KeyRef> keys) { recent_.expect(keys); }
@@ -262,6 +264,16 @@ Result<ObjectShape> ObjectTable::stored_shape(const Place& place) {
   return shape_of(stored->value_or(Bytes()));
 }
 
+void ObjectTable::index_change(const Place& place, BytesView encoded) {
+  if (place.recent != nullptr) return indexes_.change(place.key, place.recent->encoded(), encoded);
+  if (!place.read.empty() || (place.store_key == last_read_key_ && last_shape_.bytes == 0)) {
+    return indexes_.change(place.key, place.read, encoded);
+  }
+  // The entries of an unreadable object stay, and cost queries only a get.
+  const auto stored = store_.get(Space::objects, place.store_key);
+  indexes_.change(place.key, stored && *stored ? **stored : BytesView(), encoded);
+}
+
 void ObjectTable::count_change(const Place& place, BytesView encoded) {
   const ObjectShape after = shape_of(encoded);
   if (census_.follows(place.key.slot(), place.store_key)) {
@@ -318,6 +330,9 @@ void ObjectTable::forget(const std::set<Bytes, std::less<>>& buckets) {
 
 void ObjectTable::erase(const KeyRef& key) {
   const Place place = find(key);
+  if (indexes_.covers(key.bucket) && !canary(IndexCanary::erasure_skips_entries)) {
+    index_change(place, {});
+  }
   count_change(place, {});
   note_change(place, {});
   store_.erase(Space::objects, place.store_key);
@@ -350,6 +365,10 @@ void ObjectTable::save(Place& place, const NewObject& object) {
       (save_observer_ || journals_ != nullptr) && !is_mere_barrier(place, object.outline);
   tombstones_.note(key.slot(), place.store_key, object.outline);
   needs_new_format_ = needs_new_format_ || object.outline.needs_new_format();
+  if (indexes_.covers(key.bucket) &&
+      !(object.demand == Demand::rare && canary(IndexCanary::recovery_skips_entries))) {
+    index_change(place, encoded);
+  }
   count_change(place, encoded);
   const Hash128 digest = note_change(place, encoded);
   store_.put(Space::objects, place.store_key, encoded);

@@ -32,6 +32,7 @@
 #include "dynakv/protocol/storage/bucket_census.h"
 #include "dynakv/protocol/storage/change_journals.h"
 #include "dynakv/protocol/storage/incomplete_slots.h"
+#include "dynakv/protocol/storage/index_table.h"
 #include "dynakv/protocol/storage/merkle_trees.h"
 #include "dynakv/protocol/storage/recent_objects.h"
 #include "dynakv/protocol/storage/recent_writes.h"
@@ -51,6 +52,8 @@ class ObjectTable {
     TombstoneSlots& tombstones;
     const ObjectTableOptions& options;
     const SummaryOptions& summaries;
+    /// Needed only for layouts with indexes.
+    JsonParser parse_json = nullptr;
   };
   explicit ObjectTable(const Needs& needs);
 
@@ -91,7 +94,7 @@ class ObjectTable {
 
   bool has_version_of(const KeyRef& key) const { return versions_.contains(key); }
   /// The object without its value, if only that is in memory. It can stand for what view() would
-  /// read where a write replaces the value.
+  /// read where a write replaces the value, unless an index needs the old one.
   std::optional<SimpleObject> version_of(const KeyRef& key) const;
   /// Whether the version alone shows that an incoming object takes the stored one's place.
   bool replaces_version(const KeyRef& key, const ObjectOutline& incoming) const;
@@ -204,6 +207,7 @@ class ObjectTable {
   const Store& store() const { return store_; }
 
   BucketCensus& census() { return census_; }
+  IndexTable& indexes() { return indexes_; }
   /// merge() notes the writes of other coordinators there. It is emptied whenever data is lost
   /// here, so that no retry takes a lost write for a replaced one.
   RecentWrites& recent_writes() { return recent_writes_; }
@@ -231,6 +235,8 @@ class ObjectTable {
   Result<Context> join(Place& place, ObjectKind kind, const Result<BytesView>& stored,
                        const NewObject& incoming);
   bool can_be_scanned(Slot slot);
+  /// Tells the indexes of an object that is about to be stored, or erased (empty).
+  [[gnu::noinline]] void index_change(const Place& place, BytesView encoded);
   /// Tells the census of an object that is about to be stored, or erased (empty).
   void count_change(const Place& place, BytesView encoded);
   /// Errors: corruption, storage.
@@ -251,6 +257,7 @@ class ObjectTable {
   RecentObjects recent_;
   VersionMap versions_;
   BucketCensus census_;
+  IndexTable indexes_;
   RecentWrites recent_writes_;
   StrongMerge strong_merge_;
   SaveObserver save_observer_;

@@ -3,19 +3,6 @@
 #include "dynakv/base/byte_io.h"
 
 namespace dynakv {
-namespace {
-
-SlotSet read_slot_bits(ByteReader& in) {
-  const BytesView bits = in.string();
-  SlotSet slots;
-  if (!bits.empty() && bits.size() != kSlotCount / 8) in.refuse();
-  for (std::size_t slot = 0; in.ok() && slot < bits.size() * 8; ++slot) {
-    slots[slot] = (static_cast<unsigned char>(bits[slot / 8]) >> (slot % 8) & 1) != 0;
-  }
-  return slots;
-}
-
-}  // namespace
 
 Bytes encode_pending_clear(const PendingClear& clear) {
   Bytes record;

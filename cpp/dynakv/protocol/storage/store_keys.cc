@@ -175,6 +175,19 @@ std::optional<std::uint32_t> number_behind(BytesView prefix, BytesView bytes) {
   return static_cast<std::uint32_t>(read_big_endian(bytes.substr(prefix.size())));
 }
 
+Bytes index_key(BytesView prefix, std::uint64_t index) {
+  Bytes out(prefix);
+  append_big_endian(out, index);
+  return out;
+}
+
+std::optional<std::uint64_t> index_behind(BytesView prefix, BytesView bytes) {
+  if (!bytes.starts_with(prefix) || bytes.size() < prefix.size() + sizeof(std::uint64_t)) {
+    return std::nullopt;
+  }
+  return read_big_endian(bytes.substr(prefix.size(), sizeof(std::uint64_t)));
+}
+
 Bytes actor_journal_key(std::uint64_t place) {
   Bytes out(kActorPrefix);
   append_big_endian(out, static_cast<std::uint16_t>(place));

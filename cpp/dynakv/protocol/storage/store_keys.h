@@ -2,6 +2,7 @@
 // order.
 //
 //   objects    := object_key
+//               | 0xff 'i' index:u64 entry                 domain/index/index_entries.h
 //   hints      := owner:2*u64 object_key
 //   node_state := "identity"
 //               | "progress"
@@ -19,6 +20,7 @@
 //               | "kept/" slot:u16 bucket_length:u8 bucket space:u8 store_key
 //               | "voter" | "backlog/" bucket | "promise/" slot:u32 | "applied/" object_key
 //               | "accepted/" bucket
+//               | "index/" index:u64
 //               | ("trees/" | "census/") ("run" | "page/" number:u32 | "log/" sequence:u64)
 //
 //   object_key := slot:u16 bucket_length:u8 bucket token:u64 key
@@ -61,6 +63,9 @@ inline constexpr BytesView kPromisePrefix = "promise/";
 inline constexpr BytesView kAppliedPrefix = "applied/";
 inline constexpr BytesView kTreesPrefix = "trees/";
 inline constexpr BytesView kCensusPrefix = "census/";
+inline constexpr BytesView kIndexRecordPrefix = "index/";
+/// In the space of objects, behind all slots.
+inline constexpr BytesView kEntryPrefix = "\xffi";
 
 /// REQUIRES: the bucket's name is not longer than kKeyspaceBytesMax.
 Bytes object_key(const KeyRef& key);
@@ -93,6 +98,11 @@ std::optional<ObjectKeyParts> parse_object_key(BytesView bytes);
 Bytes begin_of_slot(std::uint32_t slot);
 /// The slot of a begin_of_slot(), or of an object_key().
 std::uint32_t slot_of_place(BytesView place);
+
+/// With kEntryPrefix, what the index's entries begin with; with kIndexRecordPrefix, its record.
+Bytes index_key(BytesView prefix, std::uint64_t index);
+/// Nothing unless the bytes begin with an index_key() of this prefix.
+std::optional<std::uint64_t> index_behind(BytesView prefix, BytesView bytes);
 
 /// `object` is an object_key(), or empty for the prefix of all hints of the owner.
 Bytes hint_key(const NodeId& owner, BytesView object);

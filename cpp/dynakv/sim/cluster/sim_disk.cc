@@ -7,6 +7,7 @@
 #include "dynakv/base/check.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/object_kinds.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/sim_sometimes.h"
 
 namespace dynakv {
@@ -406,9 +407,10 @@ void SimDisk::restore(const Image& image) {
 
 bool SimDisk::damage_object(Random& random) {
   const auto& objects = written_.written(Space::objects);
-  if (objects.empty()) return false;
   auto at = objects.begin();
-  std::advance(at, static_cast<std::ptrdiff_t>(random.below(objects.size())));
+  const auto count = std::distance(at, objects.lower_bound(Bytes(kEntryPrefix)));
+  if (count == 0) return false;
+  std::advance(at, static_cast<std::ptrdiff_t>(random.below(static_cast<std::uint64_t>(count))));
   if (store_) {
     if (opened_ == nullptr || at->second.empty() || !store_->damage(at->second)) return false;
     has_damaged_files_ = true;

@@ -123,6 +123,8 @@ class SimDisk final : public DurableStore {
   void clear_faults();
   /// Damages a stored object, drawn from `random`: reads of it fail until it is overwritten.
   bool damage_object(Random& random);
+  /// The same for a given record. REQUIRES: there is no real store.
+  void damage(BytesView key) { damaged_.emplace(key); }
   /// What a backup taken now holds.
   Image image() const;
   /// REQUIRES: no process uses the disk.

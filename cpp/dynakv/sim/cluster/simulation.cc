@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "dynakv/adapters/json/json_parser.h"
 #include "dynakv/adapters/wire/wire_codec.h"
 #include "dynakv/base/check.h"
 #include "dynakv/base/hash.h"
@@ -86,6 +87,7 @@ void Simulation::make_node(const std::string& zone) {
   if (const auto& all = options_.interpreters; !all.empty()) {
     options.core.interpreter = all[index % all.size()];
   }
+  options.core.parse_json = options_.parse_json != nullptr ? options_.parse_json : parse_json;
   options.core.effects_wait_for_sync = options_.sync_before_effects;
   options.sync_delay_mean = options_.sync_delay_mean;
   options.store = options_.store;

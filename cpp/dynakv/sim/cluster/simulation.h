@@ -48,6 +48,8 @@ struct SimulationOptions {
   std::vector<std::uint8_t> wire_versions;
   /// NodeCoreOptions::interpreter of each node; empty: none has one.
   std::vector<const Interpreter*> interpreters;
+  /// Null: the server's.
+  JsonParser parse_json = nullptr;
   /// How long a host takes to notice that a silent peer is gone.
   Duration silence_noticed_mean = seconds(3);
   /// The steady clocks of nodes differ by up to this much, as those of real machines do.

@@ -30,6 +30,7 @@ class SummaryChecker final : public Checker {
     // The head of a strong collection is neither a key nor a tombstone.
     const auto is_counted = [](const auto& record) {
       const auto parts = parse_object_key(record.first);
+      if (record.first.starts_with(kEntryPrefix)) return false;
       return !parts || !is_collection_head(parts->bucket, parts->key);
     };
     const auto stored = static_cast<std::size_t>(

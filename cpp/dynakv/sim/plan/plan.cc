@@ -470,6 +470,8 @@ Plan draw_plan(std::uint64_t seed, const PlanLimits& limits) {
   }
   plan.has_feeds = plan.simulation.wire_versions.empty() &&
                    random.stream("feeds").chance(limits.feeds_percent, 100);
+  plan.has_indexes = plan.simulation.wire_versions.empty() &&
+                     random.stream("indexes").chance(limits.indexes_percent, 100);
   if (plan.has_feeds && plan.simulation.network.model == NetworkModel::stream) {
     plan.simulation.network.orders_simultaneous = true;
   }
@@ -536,7 +538,7 @@ std::string describe_setup(const Plan& plan) {
          (plan.typed_operation_count > 0 ? " data types" : "") +
          (plan.strong_operation_count > 0 ? " strong buckets" : "") +
          (plan.watcher_count > 0 ? " watchers" : "") + (plan.has_feeds ? " feeds" : "") +
-         (plan.has_frontends() ? " front ends" : "") +
+         (plan.has_indexes ? " indexes" : "") + (plan.has_frontends() ? " front ends" : "") +
          (plan.scans.empty() ? "" : " scans=" + std::to_string(plan.scans.size())) +
          (plan.collection_count == 0 ? "" : " ranges=" + std::to_string(plan.ranges.size())) +
          (plan.exceeds_loss_budget ? " beyond the loss budget" : "") + odd;

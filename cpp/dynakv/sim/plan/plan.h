@@ -207,6 +207,8 @@ struct Plan {
   int watcher_count = 0;
   /// The buckets have feeds, and some have consumers (sim/workloads/feed_workload.h).
   bool has_feeds = false;
+  /// See sim/workloads/index_workload.h.
+  bool has_indexes = false;
   /// No other bucket is used, so the run skips the long waits for their repair.
   bool is_strong_only = false;
   /// Connections of Redis and HTTP clients. They are made only if `frontends` is set.
@@ -320,8 +322,9 @@ struct PlanLimits {
   std::uint32_t frontends_percent = 20;
   /// Of the plans whose connections keep messages in order: how many have watchers.
   std::uint32_t watchers_percent = 0;
-  /// Of the plans without nodes of the last release: how many have feeds.
+  /// Of the plans without nodes of the last release: how many have feeds, and how many indexes.
   std::uint32_t feeds_percent = 0;
+  std::uint32_t indexes_percent = 0;
   /// Of all plans: how many use strong buckets.
   std::uint32_t strong_percent = 0;
   bool is_strong_only = false;

@@ -14,6 +14,7 @@
 #include "dynakv/sim/workloads/bucket_clearer.h"
 #include "dynakv/sim/workloads/feed_workload.h"
 #include "dynakv/sim/workloads/frontend_workload.h"
+#include "dynakv/sim/workloads/index_workload.h"
 #include "dynakv/sim/workloads/range_reader.h"
 #include "dynakv/sim/workloads/scan_checker.h"
 #include "dynakv/sim/workloads/strong_workload.h"
@@ -86,6 +87,7 @@ SimulationOptions with_typed_buckets(const Plan& plan) {
 SimulationOptions options_of(const Plan& plan) {
   SimulationOptions options = with_typed_buckets(plan);
   add_feeds(plan, options);
+  add_indexes(plan, options);
   return options;
 }
 
@@ -106,7 +108,8 @@ class Run {
         scans_(plan_, simulation_, oracle_),
         ranges_(plan_, simulation_, oracle_),
         watchers_(plan_, simulation_, oracle_),
-        feeds_(plan_, simulation_, oracle_) {
+        feeds_(plan_, simulation_, oracle_),
+        indexes_(plan_, simulation_, oracle_) {
     for (int key = 0; key < plan.key_count; ++key) keys_.push_back(key_of(plan, key));
     if (plan_.has_frontends()) frontends_ = plan_.frontends(plan_, simulation_, oracle_);
   }
@@ -149,6 +152,7 @@ class Run {
   RangeReader ranges_;
   Watchers watchers_;
   FeedWorkload feeds_;
+  IndexWorkload indexes_;
   /// Null in most runs.
   std::unique_ptr<FrontendWorkload> frontends_;
   std::vector<SimKey> keys_;
@@ -163,7 +167,7 @@ RunResult Run::run(const std::function<bool()>& goes_on) {
     const bool is_of_another = changer_.take(reply) || kinds_.take(reply) || clears_.take(reply) ||
                                typed_.take(reply) || strong_.take(reply) || scans_.take(reply) ||
                                ranges_.take(reply) || watchers_.take(reply) || feeds_.take(reply) ||
-                               questions_.erase(reply.operation) != 0;
+                               indexes_.take(reply) || questions_.erase(reply.operation) != 0;
     if (!is_of_another) oracle_.reply_came(reply);
   };
   simulation_.on_woken = [this](WatchId watch) {
@@ -251,6 +255,7 @@ void Run::check_all_buckets() {
   typed_.check_reaped();
   strong_.check_reaped();
   feeds_.check_end();
+  indexes_.check_end();
   oracle_.check_end();
 }
 
@@ -267,6 +272,7 @@ void Run::check_strong_buckets() {
   strong_.check_end([this] { return !frontends_ || frontends_->delete_all(); });
   if (plan_.seed % kStrongReapEvery == 0) strong_.check_reaped();
   feeds_.check_end();
+  indexes_.check_end();
 }
 
 void Run::schedule() {
@@ -284,6 +290,7 @@ void Run::schedule() {
   ranges_.schedule();
   watchers_.schedule();
   feeds_.schedule();
+  indexes_.schedule();
   if (frontends_) frontends_->schedule();
 }
 

@@ -103,5 +103,7 @@ std::vector<Violation> check_one_winner(std::uint64_t seed);
 std::vector<Violation> check_expired_space(std::uint64_t seed);
 /// I50: after a schedule of feed_schedules.h with further events, a consumer has the bucket.
 std::vector<Violation> check_feed(std::uint64_t seed);
+/// I51, I52: the same for a schedule of index_schedules.h, and its queries.
+std::vector<Violation> check_index(std::uint64_t seed);
 
 }  // namespace dynakv

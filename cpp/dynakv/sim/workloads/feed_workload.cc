@@ -8,6 +8,7 @@
 
 #include "dynakv/protocol/messages/client/get_reply.h"
 #include "dynakv/protocol/storage/store_keys.h"
+#include "dynakv/sim/workloads/listed_buckets.h"
 
 namespace dynakv {
 namespace {
@@ -25,12 +26,7 @@ constexpr int kComparisonCountMax = 5;
 
 void add_feeds(const Plan& plan, SimulationOptions& options) {
   if (!plan.has_feeds) return;
-  // Steps of quorums change the defaults, which the default bucket must then follow.
-  if (!plan.is_strong_only &&
-      std::ranges::none_of(plan.layout_changes, &PlannedChange::is_quorum_step)) {
-    options.buckets.try_emplace(Bytes(kDefaultBucket), options.defaults);
-  }
-  if (!plan.clears.empty()) options.buckets.try_emplace(Bytes(kClearedBucket), options.defaults);
+  list_buckets_of(plan, options);
   for (auto& [name, bucket] : options.buckets) {
     if (!bucket.is_single_partition) bucket.feed_bytes = kFeedBytesMin;
   }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -67,9 +68,9 @@ def verify(
     *,
     as_json: Json = False,
 ) -> None:
-    """Compare the replicas in the data directories of stopped nodes.
+    """Compare the replicas in the data directories of stopped nodes, and check their indexes.
 
-    Nothing is modified or repaired. The exit code is 1 if any key is divergent.
+    Nothing is modified or repaired. The exit code is 1 if a key is divergent or an index is wrong.
     """
     with Progress("verifying") as progress:
         found = dynakv.verify(data_dirs, on_progress=progress.step)
@@ -82,6 +83,9 @@ def verify(
                 "copies": found.copies,
                 "uneven": [uneven_as_data(each) for each in uneven],
                 "uneven_omitted": found.uneven_omitted,
+                "wrong_indexes": [
+                    asdict(each) | {"bucket": readable(each.bucket)} for each in found.wrong_indexes
+                ],
             }
         )
     else:
@@ -91,5 +95,11 @@ def verify(
         f"nodes: {len(found.nodes)}, keys: {found.keys:,}, replicas: {found.copies:,}; "
         + (f"divergent keys: {count:,}{more}" if uneven else "all replicas are in sync")
     )
-    if uneven:
+    for each in found.wrong_indexes:
+        say(
+            f"on {each.node}, the index {each.index!r} of bucket {readable(each.bucket)} differs "
+            f"from the records ({each.stored:,} entries, {each.expected:,} expected); drop it and "
+            "create it again"
+        )
+    if uneven or found.wrong_indexes:
         raise typer.Exit(FAILED)

@@ -198,6 +198,21 @@ def _print_journals(layout: dynakv.Layout, journals: Sequence[dynakv.JournalStat
         _print_fitted(["feed", "node", ">journal", ">limit", "reaches back to"], rows)
 
 
+def _index_warnings(indexes: Sequence[dynakv.IndexStatus]) -> list[str]:
+    return [
+        f"on {it.node}, the index {it.index!r} of bucket {it.bucket} is corrupt; drop it and "
+        "create it again"
+        for it in indexes
+        if it.corrupt
+    ]
+
+
+def _print_builds(indexes: Sequence[dynakv.IndexStatus]) -> None:
+    building = [it for it in indexes if it.slots_unbuilt]
+    if rows := [[it.index, it.bucket, it.node, f"{it.slots_unbuilt:,}"] for it in building]:
+        _print_fitted(["index being built", "bucket", "node", ">slots left"], rows)
+
+
 def _print_verdict(
     layout: dynakv.Layout, nodes: list[dynakv.NodeStatus], *, has_warnings: bool
 ) -> None:
@@ -235,7 +250,7 @@ def _copies_left(
 def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json = False) -> None:
     """Say whether the cluster is healthy, and show the state of each node.
 
-    The output also reports sick nodes, strong databases, feeds, pending hints, the lag of
+    The output also reports sick nodes, strong databases, feeds, indexes, pending hints, the lag of
     datacenters, disk use, corrupt files, wrong clocks, membership changes in progress,
     under-replicated slots, and settings that differ between members or from the cluster's.
     """
@@ -244,7 +259,8 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         layout = client.layout
         properties = [layout.properties(name.encode()) for name in layout.buckets]
         activity = dynakv.Activity((), ())
-        if any("single_partition" in each or "feed" in each for each in properties):
+        has_indexes = any(layout.indexes(name.encode()) for name in layout.buckets)
+        if has_indexes or any("single_partition" in it or "feed" in it for it in properties):
             activity = client.admin.activity(timeout=timeout)
     version = layout.version
     copies = _copies_left(layout, nodes)
@@ -256,7 +272,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
         *other_findings(nodes),
         *mismatches(layout, nodes),
     ]
-    differing = [str(each) for each in findings]
+    differing = [str(each) for each in findings] + _index_warnings(activity.indexes)
     differing += unchecked_warning(nodes, "replicas, disks and hints there were not checked")
     if as_json:
         members = [
@@ -275,6 +291,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
             asdict(it) | {"oldest_at": it.oldest_at and it.oldest_at.isoformat()}
             for it in activity.journals
         ]
+        data["indexes"] = [asdict(it) for it in activity.indexes]
         data["datacenter_lag"] = {name: it._asdict() for name, it in datacenter_lags(nodes).items()}
         warnings = [warning for warning in map(space_warning, nodes) if warning] + differing
         print_data(data | {"copies_left": copies, **change, "warnings": warnings})
@@ -284,6 +301,7 @@ def status(at: At = "127.0.0.1:7400", timeout: Timeout = 1.0, *, as_json: Json =
     _print_disks(nodes)
     _print_databases(activity.databases, {node.name for node in nodes if node.seen_by_peers})
     _print_journals(layout, activity.journals)
+    _print_builds(activity.indexes)
     _print_summary(layout, nodes, pending)
     _print_front_ends(nodes)
     for warning in differing:

@@ -54,7 +54,9 @@ class Census : public ::testing::Test {
   int scans_to_list(const Bytes& bucket, std::size_t expected) {
     const ScanOptions scan_options;
     const Identity identity(store);
-    ScanReplica replica(identity, store, table, scan_options);
+    const ClusterView no_layout;
+    IndexReplica entries({identity, no_layout, store, table.indexes(), scan_options, {}});
+    ScanReplica replica(identity, store, table, entries, scan_options);
     store.scan_count = 0;
     const auto page = replica.make_page({}, {{}, {bucket, {}, begin_of_slot(0), 256}, kSlotCount});
     EXPECT_EQ(page->names.size(), expected);

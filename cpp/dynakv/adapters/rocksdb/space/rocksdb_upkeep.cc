@@ -5,6 +5,7 @@
 
 #include "dynakv/adapters/rocksdb/rocksdb_setup.h"
 #include "dynakv/adapters/rocksdb/rocksdb_status.h"
+#include "dynakv/protocol/storage/store_keys.h"
 
 namespace dynakv {
 namespace {
@@ -69,6 +70,8 @@ RocksDbUpkeep::RocksDbUpkeep(const Needs& needs)
 void RocksDbUpkeep::note_written(const PendingChanges& changes) {
   for (const Space space : {Space::objects, Space::hints}) {
     for (const PendingChange& change : changes.all(space)) {
+      // The live bytes leave out the entries of indexes too.
+      if (space == Space::objects && change.key.starts_with(kEntryPrefix)) continue;
       written_bytes_[static_cast<std::size_t>(space)] +=
           change.key.size() + change.value.size() + kRecordTrailerBytes;
       if (change.value.size() > largest_value_bytes_) largest_value_bytes_ = change.value.size();

@@ -1,4 +1,4 @@
-// What a node reports of its strong databases, journals and busiest keys, users and buckets.
+// What a node reports of its databases, journals, indexes and busiest keys, users and buckets.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +34,14 @@ struct JournalState {
   std::int64_t oldest_ms = 0;
 };
 
+/// One node's part of an index.
+struct IndexState {
+  Bytes bucket;
+  Bytes name;
+  std::uint16_t slots_unbuilt = 0;
+  bool is_corrupt = false;
+};
+
 struct HotKey {
   Bytes bucket;
   /// Of an item, its partition key. A long one is cut.
@@ -61,6 +69,7 @@ struct NodeActivity {
   std::vector<Traffic> users;
   std::vector<Traffic> buckets;
   std::vector<JournalState> journals;
+  std::vector<IndexState> indexes;
 };
 
 }  // namespace dynakv

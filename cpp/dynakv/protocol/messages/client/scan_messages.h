@@ -8,6 +8,7 @@
 #include "dynakv/base/bytes.h"
 #include "dynakv/base/time.h"
 #include "dynakv/domain/bucket/bucket.h"
+#include "dynakv/domain/index/index_entries.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/client/scan_question.h"
 #include "dynakv/protocol/messages/envelope.h"
@@ -15,11 +16,14 @@
 
 namespace dynakv {
 
+inline constexpr std::size_t kEntryBytesMax = kTermBytesMax + 1 + kKeyBytesMax;
 /// Of a record's key in the store, or of a place behind one.
 inline constexpr std::size_t kPlaceBytesMax =
     2 + 1 + kKeyspaceBytesMax + 8 + kStoredKeyBytesMax + 1;
 
-/// A key, or the name of a bucket.
+static_assert(kEntryBytesMax <= kPlaceBytesMax);
+
+/// A key, the name of a bucket, or an entry of an index.
 struct ListedName {
   Bytes name;
 
@@ -50,7 +54,7 @@ struct ReplicaScan {
 struct ReplicaScanPage {
   /// What shows a value. Keys are in order.
   std::vector<ListedName> names;
-  /// Everything before this place was looked at.
+  /// Everything before this place was looked at. Of a query: the last entry, if more may follow.
   Bytes next;
   /// Of these slots, those in which the sender lacks something, so that its word does not count.
   std::vector<SlotRange> incomplete;

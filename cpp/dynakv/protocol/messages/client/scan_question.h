@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "dynakv/base/bytes.h"
+#include "dynakv/domain/index/index_range.h"
 
 namespace dynakv {
 
@@ -20,6 +21,11 @@ struct ScanQuestion {
   std::uint32_t count_max = 0;
   /// The client will get the listed keys, so the owners cache the objects that they pass.
   bool precedes_gets = false;
+  /// If it names an index, the page lists these entries instead, in their order. `from` is then the
+  /// entry before the page.
+  IndexRange entries;
+
+  bool is_query() const { return !entries.index.empty(); }
 };
 
 }  // namespace dynakv

@@ -36,7 +36,7 @@ Status ScanCoordinator::check(const ScanQuestion& question) const {
     const BytesView bucket = bucket_of_keyspace(question.bucket);
     if (const Status valid = validate_bucket_name(bucket); !valid) return valid;
     // A client that knows of the bucket asks its proposer instead.
-    if (view_.layout().properties_of(bucket).is_single_partition) {
+    if (view_.layout().properties_of(bucket).is_single_partition && !question.is_query()) {
       return fail(ErrorCode::stale_layout, "the client does not know that the bucket is strong");
     }
   }
@@ -44,7 +44,8 @@ Status ScanCoordinator::check(const ScanQuestion& question) const {
     return fail(ErrorCode::invalid_argument,
                 "a scan requires a prefix of at most 4096 bytes and a page size of at least 1");
   }
-  if (!question.from.empty() && slot_of_place(question.from) >= kSlotCount) {
+  if (!question.is_query() && !question.from.empty() &&
+      slot_of_place(question.from) >= kSlotCount) {
     return fail(ErrorCode::invalid_argument, "invalid scan cursor");
   }
   if (in_flight_.size() >= options_.in_flight_max) {
@@ -63,27 +64,28 @@ void ScanCoordinator::handle_message(Now now, const Origin& from, ScanRequest re
   Flight flight(from, now.steady + std::min(request.time_left, options_.timeout_max));
   flight.r = request.r;
   flight.question = std::move(request.question);
-  if (flight.question.from.empty()) flight.question.from = begin_of_slot(0);
+  if (flight.question.from.empty() && !flight.question.is_query()) {
+    flight.question.from = begin_of_slot(0);
+  }
   flight.question.count_max =
       std::min(flight.question.count_max, static_cast<std::uint32_t>(options_.record_count));
   begin(now, std::move(flight), out);
 }
 
 void ScanCoordinator::begin(Now now, Flight begun, Outbox& out) {
-  choose_owners(begun);
+  const std::uint32_t count_max =
+      begun.question.is_query() ? queries_.choose_members(begun) : choose_owners(begun);
   const RequestId id = ids_.next(identity_.progress());
   const auto at = in_flight_.add(id, std::move(begun));
   Flight& flight = at->second;
   in_flight_.wake(at, std::min(flight.deadline(), now.steady + options_.patience), out);
   ReplicaScan request{view_.stamp(), flight.question, static_cast<std::uint16_t>(flight.slot_end)};
-  const std::size_t share = options_.record_count * options_.owner_count / flight.asked.size();
-  request.question.count_max = static_cast<std::uint32_t>(
-      std::min<std::size_t>(request.question.count_max, std::max(share, kKeysPerOwnerMin)));
+  request.question.count_max = count_max;
   std::vector<NodeId> others;
   for (Asked& asked : flight.asked) {
     const NodeId& node = view_.ring().node(asked.member);
     if (node == identity_.id()) {
-      take_page(asked, replica_.make_page(now, request));
+      take_page(flight, asked, replica_.make_page(now, request));
     } else if (view_.is_usable(node)) {
       others.push_back(node);
     } else {
@@ -94,7 +96,7 @@ void ScanCoordinator::begin(Now now, Flight begun, Outbox& out) {
   advance(at, false, out);
 }
 
-void ScanCoordinator::choose_owners(Flight& flight) const {
+std::uint32_t ScanCoordinator::choose_owners(Flight& flight) const {
   const BucketProperties& bucket = view_.layout().properties_of(flight.question.bucket);
   const Ring& ring = view_.ring();
   const std::uint32_t first = slot_of_place(flight.question.from);
@@ -121,6 +123,9 @@ void ScanCoordinator::choose_owners(Flight& flight) const {
     break;
   }
   std::ranges::sort(flight.asked, {}, &Asked::member);
+  const std::size_t share = options_.record_count * options_.owner_count / flight.asked.size();
+  return static_cast<std::uint32_t>(
+      std::min<std::size_t>(flight.question.count_max, std::max(share, kKeysPerOwnerMin)));
 }
 
 std::uint32_t ScanCoordinator::slots_per_page(const ScanQuestion& question) const {
@@ -132,9 +137,10 @@ std::uint32_t ScanCoordinator::slots_per_page(const ScanQuestion& question) cons
   return static_cast<std::uint32_t>(std::clamp<std::uint64_t>(slots, 1, kSlotCount));
 }
 
-void ScanCoordinator::take_page(Asked& asked, Result<ReplicaScanPage> page) const {
+void ScanCoordinator::take_page(const Flight& flight, Asked& asked, Result<ReplicaScanPage> page) {
   const auto incomplete = page ? set_of(page->incomplete) : fail(page.error());
-  asked.answer = incomplete && !page->next.empty() ? Answer::listed : Answer::failed;
+  const bool is_valid = incomplete && (flight.question.is_query() || !page->next.empty());
+  asked.answer = is_valid ? Answer::listed : Answer::failed;
   if (asked.answer == Answer::failed) return;
   asked.page = std::move(*page);
   asked.slot = slot_of_place(asked.page.next);
@@ -155,7 +161,7 @@ void ScanCoordinator::handle_message(Now, const Origin& from, ReplicaScanPage pa
   const auto flight = in_flight_.find(from.request);
   Asked* asked = find(flight, from.node);
   if (asked == nullptr) return;
-  take_page(*asked, std::move(page));
+  take_page(flight->second, *asked, std::move(page));
   advance(flight, false, out);
 }
 
@@ -182,6 +188,7 @@ void ScanCoordinator::handle_peer_down(Now now, const NodeId& peer, Outbox& out)
 }
 
 void ScanCoordinator::handle_new_layout(Now now, const LayoutNews&, Outbox& out) {
+  queries_.forget_layout();
   in_flight_.for_each([&](auto at) {
     sometimes(Sometimes::scan_began_again);
     Flight old = std::move(at->second);
@@ -229,6 +236,11 @@ std::optional<Bytes> ScanCoordinator::end_of_page(Flight& flight, bool has_waite
 
 void ScanCoordinator::advance(Flights::iterator at, bool has_waited, Outbox& out) {
   Flight& flight = at->second;
+  if (flight.question.is_query()) {
+    flight.has_waited = flight.has_waited || has_waited;
+    if (auto outcome = queries_.outcome_of(flight)) in_flight_.finish(at, std::move(*outcome), out);
+    return;
+  }
   auto page_end = end_of_page(flight, has_waited);
   if (!page_end) return;
   if (*page_end > flight.question.from) {

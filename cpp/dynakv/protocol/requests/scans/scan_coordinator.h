@@ -7,6 +7,8 @@
 // these as always, with siblings and contexts. A place in the order means the same under every
 // layout, so a scan goes on while slots move (docs/internals/requests.md).
 //
+// A query is a scan of an index's entries, whose pages follow the rules of IndexPages.
+//
 // Invariant 1: a page and the next one leave no gap, and no key is on both. Invariant 2: where
 // fewer than R owners can answer, the page ends before, or the request fails; nothing is left out
 // without a word. Invariant 3: the work that one message causes is bounded (ScanOptions).
@@ -21,6 +23,7 @@
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/machine/machine.h"
 #include "dynakv/protocol/requests/admission/admission.h"
+#include "dynakv/protocol/requests/scans/index_pages.h"
 #include "dynakv/protocol/requests/scans/scan_flight.h"
 #include "dynakv/protocol/requests/scans/scan_replica.h"
 #include "dynakv/protocol/routing/cluster_view.h"
@@ -41,7 +44,8 @@ class ScanCoordinator final : public Machine {
         view_(needs.view),
         admission_(needs.admission),
         replica_(needs.replica),
-        options_(needs.options) {}
+        options_(needs.options),
+        queries_(needs.identity, needs.view) {}
 
   MachineInputs inputs() const override;
   void handle_message(Now now, const NodeId& from, Message&& message, Outbox& out) override;
@@ -67,10 +71,11 @@ class ScanCoordinator final : public Machine {
   Status check(const ScanQuestion& question) const;
   void begin(Now now, Flight begun, Outbox& out);
   /// Chooses the slots of the page, and whom to ask: few nodes own the slots of a short stretch.
-  void choose_owners(Flight& flight) const;
+  /// Returns how many keys each of them lists.
+  std::uint32_t choose_owners(Flight& flight) const;
   /// About how many slots hold a page of keys, if other nodes hold as many as this one.
   std::uint32_t slots_per_page(const ScanQuestion& question) const;
-  void take_page(Asked& asked, Result<ReplicaScanPage> page) const;
+  static void take_page(const Flight& flight, Asked& asked, Result<ReplicaScanPage> page);
   Asked* find(const Flights::iterator& flight, const NodeId& node);
   /// `has_waited`: who has not answered by now is not waited for, if there is a page without it.
   void advance(Flights::iterator flight, bool has_waited, Outbox& out);
@@ -83,6 +88,7 @@ class ScanCoordinator final : public Machine {
   const Admission& admission_;
   ScanReplica& replica_;
   const ScanOptions& options_;
+  IndexPages queries_;
   RequestIds ids_{Waiter::scan_coordinator};
   Flights in_flight_{TimerKind::scan_deadline};
   std::uint64_t scan_count_ = 0;

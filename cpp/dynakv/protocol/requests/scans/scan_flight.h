@@ -49,6 +49,8 @@ struct ScanFlight : TrackedRequest {
   std::vector<Asked> asked;
   /// As the client gave it.
   QuorumSize r = QuorumSize::bucket_default();
+  /// Of a query: ScanOptions::patience has passed.
+  bool has_waited = false;
 };
 
 }  // namespace dynakv

@@ -273,6 +273,7 @@ Result<bool> shows_value(BytesView encoded, WallTime wall) {
 }
 
 Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& request) {
+  if (request.question.is_query()) return entries_.make_page(request.question);
   const std::uint32_t first = slot_of_place(request.question.from);
   if (!has_slots(request)) {
     return fail(ErrorCode::invalid_argument, "invalid slot range for a scan");
@@ -315,6 +316,7 @@ std::optional<ReadAhead> ScanReplica::reads_of(Now now, const Message& message) 
   // The coordinator has not yet chosen the end of its own page.
   ReplicaScan request =
       passed_on != nullptr ? *passed_on : ReplicaScan{{}, asked->question, kSlotCount};
+  if (request.question.is_query()) return entries_.reads_of(request.question);
   if (request.question.from.empty()) request.question.from = begin_of_slot(0);
   if (!has_slots(request) || request.question.bucket.size() > kKeyspaceBytesMax) {
     return std::nullopt;

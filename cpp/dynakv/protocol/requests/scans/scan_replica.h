@@ -11,6 +11,7 @@
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/identity/identity.h"
 #include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/requests/scans/index_replica.h"
 #include "dynakv/protocol/storage/object_table.h"
 #include "dynakv/protocol/storage/store.h"
 
@@ -21,9 +22,13 @@ Result<bool> shows_value(BytesView encoded, WallTime wall);
 
 class ScanReplica {
  public:
-  ScanReplica(const Identity& identity, Store& store, ObjectTable& objects,
+  ScanReplica(const Identity& identity, Store& store, ObjectTable& objects, IndexReplica& entries,
               const ScanOptions& options)
-      : identity_(identity), store_(store), objects_(objects), options_(options) {}
+      : identity_(identity),
+        store_(store),
+        objects_(objects),
+        entries_(entries),
+        options_(options) {}
 
   /// Errors: invalid_argument, storage.
   Result<ReplicaScanPage> make_page(Now now, const ReplicaScan& request);
@@ -36,6 +41,7 @@ class ScanReplica {
   const Identity& identity_;
   Store& store_;
   ObjectTable& objects_;
+  IndexReplica& entries_;
   const ScanOptions& options_;
 };
 

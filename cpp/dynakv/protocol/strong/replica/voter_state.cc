@@ -80,6 +80,12 @@ bool VoterState::is_complete(BytesView keyspace, Slot slot) const {
   return at == backlogs_.end() || !at->second.lacking[to_number(slot)];
 }
 
+SlotSet VoterState::lacking_slots(BytesView keyspace) const {
+  if (!may_vote()) return SlotSet().set();
+  const auto at = backlogs_.find(uses_.view.layout().listed_name_of(keyspace));
+  return at == backlogs_.end() ? SlotSet() : at->second.lacking;
+}
+
 void VoterState::lose(BytesView keyspace, Slot slot) {
   const Layout& layout = uses_.view.layout();
   if (!uses_.view.ring().owns(uses_.identity.id(), slot, layout.copies_of(keyspace))) return;

@@ -47,6 +47,8 @@ class VoterState final : public Machine {
 
   bool may_vote() const;
   bool is_complete(BytesView keyspace, Slot slot) const;
+  /// The slots that are not complete; all of them while the node may not vote.
+  SlotSet lacking_slots(BytesView keyspace) const;
   /// By listed name (Layout::listed_name_of()); no entry is empty.
   const std::map<Bytes, Backlog, std::less<>>& backlogs() const { return backlogs_; }
   /// Changes whenever the node loses data or adopts a layout. Whatever it has opened or copied in
