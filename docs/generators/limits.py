@@ -328,7 +328,7 @@ LIMITS = {
         Limit("Entries of one value", size, _ENTRIES, "kEntriesBytesMax",
               "Every query of the index reads a value with more."),
         Limit("Elements of one field", count, _ENTRIES, "kFieldTermsMax", "The same."),
-        Limit("Depth of a value", count, "domain/index/json_events.h", "kJsonDepthMax",
+        Limit("Depth of a value", count, "base/json_events.h", "kJsonDepthMax",
               "A deeper one is not indexed."),
         Limit("Keys with siblings that a query returns only once", count,
               "domain/index/index_query.h", "kReturnedKeysMax"),

@@ -235,7 +235,8 @@ void read_cursor(BytesView input) {
 std::vector<Bytes> sample_indexed_values() {
   return {
       "a.b|c,t:time,d:decimal\n"
-      R"({"a":[{"b":[1,-2.5e3,"x\u0000"]},{"c":null}],"t":"2026-01-02T03:04:05.6+01:00","d":"1E+2"})",
+      R"({"a":[{"b":[1,-2.5e3,"x\u0000"]},{"c":null}],)"
+      R"("t":"2026-01-02T03:04:05.6+01:00","d":"1E+2"})",
       "n\\.m\n"
       R"({"n.m":[NaN,1e999,"\ud83d",true,[0]],"n.m":{}})"};
 }

@@ -4,7 +4,7 @@
 // surrogate pair, and numbers of any size. It does not check that strings are UTF-8.
 #pragma once
 
-#include "dynakv/domain/index/json_events.h"
+#include "dynakv/base/json_events.h"
 
 namespace dynakv {
 

@@ -8,8 +8,8 @@
 #include <span>
 #include <vector>
 
+#include "dynakv/base/json_events.h"
 #include "dynakv/domain/index/index_definition.h"
-#include "dynakv/domain/index/json_events.h"
 
 namespace dynakv {
 

@@ -14,8 +14,8 @@
 #include <optional>
 #include <utility>
 
+#include "dynakv/base/json_events.h"
 #include "dynakv/domain/index/index_definition.h"
-#include "dynakv/domain/index/json_events.h"
 
 namespace dynakv {
 

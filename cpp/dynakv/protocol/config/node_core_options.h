@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "dynakv/domain/index/json_events.h"
+#include "dynakv/base/json_events.h"
 #include "dynakv/domain/layout/ring.h"
 #include "dynakv/protocol/config/options.h"
 

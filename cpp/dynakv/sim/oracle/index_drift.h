@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "dynakv/domain/index/json_events.h"
+#include "dynakv/base/json_events.h"
 #include "dynakv/sim/cluster/sim_disk.h"
 
 namespace dynakv {
