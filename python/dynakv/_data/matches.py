@@ -15,7 +15,7 @@ from dynakv._data.async_results import AsyncResults
 from dynakv._data.connection import NextTag, no_tag
 from dynakv._data.loop import Wakeup
 from dynakv._data.requests import PART, BucketBase
-from dynakv._values.classes import class_kind_of
+from dynakv._values.classes import class_kind_of, for_merged, for_update, is_class_codec
 from dynakv._values.field_types import field_types
 from dynakv._values.results import GetResult
 from dynakv._values.terms import Term, as_json, index_named, plain_term
@@ -35,6 +35,15 @@ class Wanted(NamedTuple):
     reverse: bool
     limit: int | None
     page_size: int
+
+
+def _as_written_back(result: GetResult[V]) -> bytes:
+    """Return what a put of the resolved value would store, with the fields that a class lacks."""
+    value, codec = result.value, result._codec
+    writer = (
+        for_update(codec, result.siblings, value) if is_class_codec(codec) else for_merged(codec)
+    )
+    return writer.dump(value, result.key)
 
 
 class Query(Generic[V]):
@@ -63,7 +72,7 @@ class Query(Generic[V]):
         for term in bounds:
             if types and term is not None:
                 types[len(equal)].check(term, is_bound=True)
-        self._resolves = bucket._resolver is not None and all(each.is_declared for each in types)
+        self._left = 1 << 63 if wanted.limit is None else wanted.limit
         after = cursor_bytes("after", wanted.after, "a query")
         # The last entry that was dealt with; None at the end.
         self._place: bytes | None = b"" if after is None else self._native.entry_in(after)
@@ -75,9 +84,10 @@ class Query(Generic[V]):
     def steps(self, next_tag: NextTag) -> Iterator[_core.Batch | GetResult[V]]:
         """Yield the results, and between them the batches that the caller must wait for."""
         bucket, options, wanted = self._bucket, self._options, self._wanted
-        left = 1 << 63 if wanted.limit is None else wanted.limit
-        while self._place is not None and left > 0:
-            terms = bucket._name, self._place, min(wanted.page_size, left), options._r_number
+        rejected = 0  # these let the pages of a small limit grow
+        while self._place is not None and self._left > 0:
+            count = min(wanted.page_size, self._left + rejected)
+            terms = bucket._name, self._place, count, options._r_number
             page = self._native.ask(
                 bucket._connection.native, terms, bucket._time(options), next_tag()
             )
@@ -92,29 +102,40 @@ class Query(Generic[V]):
                     raise result
                 is_match = self._admits(entry, result)
                 self._place = (end or None) if entry is entries[-1] else entry
-                if is_match:
-                    left -= 1
-                    bucket._hand_over((result,))
-                    yield result
+                if not is_match:
+                    rejected += 1
+                    continue
+                self._left -= 1
+                bucket._hand_over((result,))
+                yield result
+                if self._left == 0:
+                    return
             self._place = end or None
 
     def _admits(self, entry: bytes, result: GetResult[V]) -> bool:
         resolved = None
-        if self._resolves and result.in_conflict:
+        if self._bucket._resolver is not None and result.in_conflict:
             with suppress(DynakvError):  # the caller meets it with the value, if a sibling matches
-                resolved = result.resolve().siblings[0].raw
+                resolved = _as_written_back(result)
         return self._native.admits(entry, cast("_core.Got", result._got), resolved)
 
 
 class Matches(Iterator[GetResult[V]]):
-    """The results of `Bucket.find`, which are fetched as the iteration goes on."""
+    """The results of `Bucket.find`, which are fetched as the iteration goes on.
+
+    After an error, the iteration can be continued: it repeats the request that has failed.
+    """
 
     def __init__(self, query: Query[V]) -> None:
         self._query, self._steps = query, query.steps(no_tag)
 
     def __next__(self) -> GetResult[V]:
-        while isinstance(step := next(self._steps), _core.Batch):
-            step.wait()
+        try:
+            while isinstance(step := next(self._steps), _core.Batch):
+                step.wait()
+        except BaseException:  # a generator that has raised would seem to be complete
+            self._steps = self._query.steps(no_tag)
+            raise
         return step
 
     @property
@@ -129,6 +150,13 @@ class AsyncMatches(AsyncResults[GetResult[V]]):
     def __init__(self, query: Query[V], wakeup: Wakeup) -> None:
         super().__init__(wakeup, query.steps(wakeup.next_tag))
         self._query = query
+
+    async def __anext__(self) -> GetResult[V]:
+        try:
+            return await super().__anext__()
+        except DynakvError:
+            self._steps = self._query.steps(self._wakeup.next_tag)
+            raise
 
     @property
     def cursor(self) -> str | None:

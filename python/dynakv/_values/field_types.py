@@ -7,7 +7,7 @@ import functools
 from collections import abc
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from datetime import date
+from datetime import date, datetime
 from decimal import Decimal
 from enum import Enum, Flag
 from types import NoneType, UnionType
@@ -20,6 +20,7 @@ from dynakv._values.records import Field, is_model, is_struct, is_typed_dict
 from dynakv._values.terms import IndexField, index_named
 
 _ARRAYS = (list, tuple, set, frozenset, abc.Sequence, abc.Set)
+_TEXTS = (Decimal, UUID, date, datetime)
 # pydantic settings under which a field's type says nothing about its JSON.
 _OWN_FORMS = ("json_encoders", "ser_json_temporal")
 
@@ -52,6 +53,10 @@ def _has_serializer(metadata: Sequence[object]) -> bool:
     return any("Serializer" in type(each).__name__ for each in metadata)
 
 
+def _is_scalar(leaf: object) -> bool:
+    return isinstance(leaf, _Constant) or leaf in (NoneType, bool, int, float, str, *_TEXTS)
+
+
 def _is_record(cls: object) -> bool:
     return isinstance(cls, type) and (
         dataclasses.is_dataclass(cls)
@@ -77,24 +82,29 @@ def _hints_of(cls: Any) -> dict[str, Any]:
 
 
 class FieldTypes:
-    """The classes and constants at the end of a field's path.
-
-    Attributes
-    ----------
-    is_declared : bool
-        False if the class lacks the field, and so would drop it from a value that it encodes.
-    """
+    """The classes and constants at the end of a field's path."""
 
     def __init__(self, kind: ClassKind, field: IndexField) -> None:
-        self._kind, self._field, self.is_declared = kind, field, True
+        self._kind, self._field = kind, field
+        if get_origin(kind.hint) in _ARRAYS:
+            raise self._unseen(f"{kind.name} is stored as an array")
         self._leaves = list(_alternatives(kind.hint))
         for names in field.path:
-            steps = [self._step(each, names) for each in self._leaves if each is not NoneType]
+            steps = [self._step(each, names) for each in self._leaves if not _is_scalar(each)]
+            if not steps:
+                raise self._unseen(f"{kind.name} stores no object with a field {names[0]!r} there")
             self._leaves = [each for hint in steps for each in _alternatives(hint)]
+
+    def _unseen(self, reason: str) -> ConfigError:
+        return ConfigError(f"{reason}, so the index on {self._field.text} does not see its records")
 
     def _step(self, cls: Any, names: list[str]) -> Any:
         if not _is_record(cls):
             return Any
+        if is_struct(cls) and cls.__struct_config__.array_like:
+            raise self._unseen(f"{cls.__name__} is stored as an array")
+        if getattr(cls, "model_computed_fields", {}).keys() >= set(names):
+            raise self._unseen(f"{cls.__name__} does not store its computed fields")
         hints = _hints_of(cls)
         fields = self._kind.converter.fields_of_class(cls) or [
             Field(name, name, (), None) for name in hints
@@ -108,7 +118,6 @@ class FieldTypes:
                     f"index on {self._field.text} does not see its records; index "
                     f"{'|'.join(names)}|{each.written} instead"
                 )
-        self.is_declared = False
         return Any
 
     def check(self, term: object, *, is_bound: bool) -> None:
@@ -122,6 +131,7 @@ class FieldTypes:
             f"{self._kind.name} never stores {term!r:.80} in the field {self._field.text}, which "
             f"has {' or '.join(dict.fromkeys(names))}"
             + ("; compare it as a number with :decimal" * (Decimal in self._leaves))
+            + ("; compare it as an instant with :time" * (datetime in self._leaves))
         )
 
     def _can_store(self, leaf: Any, term: Any, *, is_bound: bool) -> bool:
@@ -145,6 +155,8 @@ class FieldTypes:
             with suppress(ValueError):
                 return is_text and (is_bound or str(UUID(term)) == term)
             return False
+        if issubclass(leaf, datetime):  # one instant has several spellings
+            return is_text and (is_bound or cast == "time")
         return is_text if issubclass(leaf, date) else not _is_record(leaf)
 
 

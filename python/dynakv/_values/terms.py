@@ -54,7 +54,8 @@ def plain_term(given: object, field: IndexField) -> str | int | float | bool | N
     """Return an argument as the JSON scalar that a record would store."""
     numpy = sys.modules.get("numpy")
     if isinstance(given, getattr(numpy, "datetime64", ())):
-        return _with_cast(str(given), given, field, "time")
+        in_seconds = given + cast(Any, numpy).timedelta64(0, "s")  # or in its finer unit
+        return _with_cast(str(in_seconds), given, field, "time")
     if isinstance(given, getattr(numpy, "generic", ())):
         given = cast(Any, given).item()
     if isinstance(given, Enum):
@@ -76,8 +77,8 @@ def plain_term(given: object, field: IndexField) -> str | int | float | bool | N
 def _with_cast(text: str, given: object, field: IndexField, suffix: str) -> str:
     if field.cast != suffix:
         raise ConfigError(
-            f"a {type(given).__name__} is stored as text, which has several spellings; index the "
-            f"field as {field.text.removesuffix(':' + field.cast)}:{suffix}"
+            f"a {type(given).__name__} has several spellings; pass what the records store, or "
+            f"index the field as {field.text.removesuffix(':' + field.cast)}:{suffix}"
         )
     return text
 

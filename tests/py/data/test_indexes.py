@@ -1,6 +1,7 @@
 """Indexes on real nodes."""
 
 import asyncio
+import dataclasses
 import itertools
 import threading
 from datetime import UTC, datetime, timedelta
@@ -98,6 +99,36 @@ def test_siblings_are_found_by_each_value_and_a_resolver_decides(shared, client,
     )
     assert keys(merged.find("city,age", "Oslo", 2)) == keys(merged.find("city,age")) == ["ann"]
     assert keys(merged.find("city,age", "Rome")) == []
+
+
+@dataclasses.dataclass
+class Partial:
+    a: int
+    b: int
+    c: int = 0
+
+
+@pytest.mark.parametrize("codec", [dynakv.json_codec, Partial])
+def test_a_record_that_is_merged_by_field_is_found_by_its_merged_values(client, key, codec):
+    client.admin.create_index(key, "a,b,c")
+    client.admin.create_index(key, "unknown")
+    writer = client.bucket(key, codec=dynakv.json_codec, resolver=dynakv.resolvers.by_field({}))
+    base = writer.put("k", {"a": 0, "b": 0, "c": 5, "unknown": 1}, w="all").context
+    writer.put("k", {"a": 1, "b": 0, "c": 5, "unknown": 1}, context=base, w="all")
+    writer.put("k", {"a": 0, "b": 2, "unknown": 2}, context=base, w="all")
+    reader = client.bucket(key, codec=codec, resolver=dynakv.resolvers.by_field({}))
+    assert reader.get("k").in_conflict
+    assert keys(reader.find("a,b,c", 1, 2)) == keys(reader.find("a,b,c")) == ["k"]
+    assert (keys(reader.find("unknown", 1)), keys(reader.find("unknown", 2))) == ([], ["k"])
+    assert keys(reader.find("a,b,c", 0)) == []
+
+
+def test_a_small_limit_does_not_take_a_request_for_each_entry(shared, client, records, key):
+    client.admin.create_index(key, "tags")
+    records.put("k", {"tags": list(range(1000))})
+    before = sum(node.metrics()["scans"] for node in shared.nodes)
+    assert keys(records.find("tags", limit=2)) == ["k"]
+    assert sum(node.metrics()["scans"] for node in shared.nodes) - before < 20
 
 
 def test_a_session_replaces_only_what_the_query_has_returned(shared, client, records, key):

@@ -58,6 +58,11 @@ def test_large_values_give_short_pages_without_a_gap(api, records):
     assert [each["key"] for page in found for each in page] == [f"k{i:02}" for i in range(12)]
 
 
+def test_a_record_with_many_entries_takes_one_response(api, records):
+    records.put("k", {"who": "ann", "n": list(range(1000)), "text": "x" * 20_000})
+    assert [len(page) for page in pages(api, records, limit=2)] == [1]
+
+
 @pytest.mark.parametrize(
     ("parameters", "message"),
     [

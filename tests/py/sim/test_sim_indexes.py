@@ -49,6 +49,19 @@ def test_a_wiped_node_and_a_new_one_get_their_entries_without_a_build(conflict):
     assert found(bucket) == KEYS
 
 
+def test_an_iteration_continues_after_an_error():
+    sim, _, bucket = start(3)
+    matches = bucket.find("n", page_size=10)
+    first = [next(matches).key for _ in range(10)]
+    for node in 0, 1:
+        sim.crash(node)
+    with pytest.raises(dynakv.DynakvError):
+        next(matches)
+    sim.restart(0)
+    sim.run_for(10)
+    assert first + [each.key for each in matches] == KEYS
+
+
 def test_a_node_that_was_down_builds_the_index_when_it_returns():
     sim, admin, bucket = start(3)
     sim.crash(0)

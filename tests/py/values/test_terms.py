@@ -164,6 +164,22 @@ def test_a_value_that_the_class_never_stores_is_refused(kv, index, wrong, right)
     assert orders.find(index, right).cursor
 
 
+def test_a_field_that_the_class_does_not_store_is_refused(kv):
+    class Model(pydantic.BaseModel):
+        at: datetime
+
+        @pydantic.computed_field
+        def year(self) -> int:
+            return self.at.year
+
+    in_array = msgspec.defstruct("InArray", [("sku", str)], array_like=True)
+    for cls, index in (Model, "year"), (in_array, "sku"), (list[Line], "sku"), (Line, "sku.x"):
+        with pytest.raises(dynakv.ConfigError, match="does not see its records"):
+            kv.bucket("users", codec=cls).find(index)
+    with pytest.raises(dynakv.ConfigError, match="with :time"):
+        kv.bucket("users", codec=Model).find("at", "2030-01-01T00:00:00+00:00")
+
+
 def test_a_field_that_the_class_stores_under_another_name_is_refused(kv):
     class Model(pydantic.BaseModel):
         user_id: int = pydantic.Field(alias="userId")

@@ -12,14 +12,13 @@ namespace {
 constexpr unsigned kJsonFlags = rapidjson::kParseIterativeFlag | rapidjson::kParseNanAndInfFlag |
                                 rapidjson::kParseNumbersAsStringsFlag;
 constexpr BytesView kByteOrderMark = "\xef\xbb\xbf";
-/// A text is parsed again after each token that is replaced, until this much has been read.
-constexpr std::size_t kReparsedBytesMax = std::size_t{16} << 20U;
+constexpr std::size_t kUnicodeEscapeBytes = 6;
 
 class JsonRelay : public rapidjson::BaseReaderHandler<rapidjson::UTF8<>, JsonRelay> {
  public:
   using Size = rapidjson::SizeType;
 
-  explicit JsonRelay(JsonEvents& events) : events_(events) {}
+  explicit JsonRelay(JsonEvents& events) : events_(events) { events.reset(); }
 
   bool Null() { return scalar(JsonScalar::Type::null, {}); }
   bool Bool(bool is_true) {
@@ -64,30 +63,58 @@ class JsonRelay : public rapidjson::BaseReaderHandler<rapidjson::UTF8<>, JsonRel
   std::size_t depth_ = 0;
 };
 
+template <typename Handler>
+rapidjson::ParseErrorCode read_json(BytesView text, Handler handler) {
+  rapidjson::MemoryStream in(text.data(), text.size());
+  const rapidjson::ParseErrorCode code = rapidjson::Reader().Parse<kJsonFlags>(in, handler).Code();
+  // The library takes a zero byte for the end.
+  return code == rapidjson::kParseErrorNone && in.Tell() != text.size()
+             ? rapidjson::kParseErrorDocumentRootNotSingular
+             : code;
+}
+
+/// Whether the text begins with the escape of a surrogate whose second digit is one of these.
+bool begins_with_surrogate(BytesView text, BytesView second_digits) {
+  return text.size() >= kUnicodeEscapeBytes &&
+         (text.starts_with("\\ud") || text.starts_with("\\uD")) &&
+         second_digits.find(text[3]) != BytesView::npos &&
+         text.substr(4, 2).find_first_not_of("0123456789abcdefABCDEF") == BytesView::npos;
+}
+
+/// Replaces the tokens that are valid JSON, but that the library refuses.
+Bytes mended_json(BytesView rest) {
+  Bytes mended;
+  for (bool is_in_string = false; !rest.empty();) {
+    std::size_t length = is_in_string && rest.front() == '\\' ? 2 : 1;
+    BytesView replacement;
+    if (is_in_string && begins_with_surrogate(rest, "89abAB")) {
+      length = kUnicodeEscapeBytes;
+      if (!begins_with_surrogate(rest.substr(length), "cdefCDEF")) replacement = "\\uFFFD";
+    } else if (!is_in_string) {
+      length = std::max<std::size_t>(rest.find_first_not_of("+-.eE0123456789"), 1);
+      if (length > 4 && read_json(rest.substr(0, length), rapidjson::BaseReaderHandler<>()) ==
+                            rapidjson::kParseErrorNumberTooBig) {
+        replacement = "NaN";
+      }
+    }
+    is_in_string = is_in_string != (rest.front() == '"');
+    mended += replacement.empty() ? rest.substr(0, length) : replacement;
+    rest.remove_prefix(std::min(length, rest.size()));
+  }
+  return mended;
+}
+
 }  // namespace
 
 bool parse_json(BytesView text, JsonEvents& events) {
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  Bytes mended;
-  for (std::size_t reparsed = 0; reparsed <= kReparsedBytesMax;) {
-    events.reset();
-    JsonRelay relay(events);
-    rapidjson::MemoryStream in(text.data(), text.size());
-    const rapidjson::ParseResult result = rapidjson::Reader().Parse<kJsonFlags>(in, relay);
-    // The library takes a zero byte for the end.
-    if (!result.IsError()) return in.Tell() == text.size();
-    const bool is_large = result.Code() == rapidjson::kParseErrorNumberTooBig;
-    if (!is_large && result.Code() != rapidjson::kParseErrorStringUnicodeSurrogateInvalid) break;
-
-    // Valid JSON that the library refuses must not take the whole record out of its indexes.
-    if (mended.empty()) mended = text;
-    const std::size_t at = result.Offset();
-    const std::size_t end = is_large ? mended.find_first_not_of("+-.eE0123456789", at) : at + 6;
-    mended.replace(at, end - at, is_large ? "NaN" : "\\uFFFD");
-    text = mended;
-    reparsed += text.size();
+  rapidjson::ParseErrorCode code = read_json(text, JsonRelay(events));
+  // One such token must not take the whole record out of its indexes.
+  if (code == rapidjson::kParseErrorNumberTooBig ||
+      code == rapidjson::kParseErrorStringUnicodeSurrogateInvalid) {
+    code = read_json(mended_json(text), JsonRelay(events));
   }
-  return false;
+  return code == rapidjson::kParseErrorNone;
 }
 
 }  // namespace dynakv

@@ -34,8 +34,8 @@ auto refused_query(const std::string& reason) { return fail(ErrorCode::invalid_a
 Result<Bytes> argument_term(const IndexField& field, const JsonScalar& given) {
   auto term = term_of(given, field.cast);
   if (term && (field.cast == FieldCast::none || !is_string_term(*term))) return std::move(*term);
-  const char* expected =
-      term && field.cast == FieldCast::time ? "an ISO 8601 date or time" : "a finite number";
+  const char* expected = term && field.cast == FieldCast::time ? "an ISO 8601 date or time"
+                                                               : "a finite number below 1e308";
   return refused_query("'" + printable(given.text) + "' for the field " + printable(field.text) +
                        " is not " + expected);
 }
@@ -144,32 +144,28 @@ std::optional<Bytes> IndexQuery::place_of(BytesView value, BytesView key) const 
   return index_entry(has_one_entry ? BytesView() : first_terms, key);
 }
 
-std::set<Bytes> IndexQuery::places_of(BytesView key, std::span<const BytesView> values,
-                                      std::optional<BytesView> resolved) const {
-  std::set<Bytes> places;
-  for (const BytesView value : values) {
-    if (auto place = place_of(value, key)) places.insert(std::move(*place));
-  }
-  if (!resolved) return places;
-  const std::optional<Bytes> place = place_of(*resolved, key);
-  if (!place) return {};
-  if (places.contains(*place)) return {*place};
-  // Only an owner with all siblings has its entry, or that of their oversize pool.
-  places.insert({*place, index_entry({}, key)});
-  return places;
-}
-
 bool IndexQuery::admits(BytesView entry, std::span<const BytesView> values,
                         std::optional<BytesView> resolved) {
   if (canary(IndexCanary::entry_is_trusted)) return !values.empty();
   const BytesView key = key_of_entry(entry);
-  std::set<Bytes> places = places_of(key, values, resolved);
+  std::set<Bytes> places;
+  for (const BytesView value : values) {
+    if (auto place = place_of(value, key)) places.insert(std::move(*place));
+  }
   if (places.size() > 1 && canary(IndexCanary::one_place_for_all_siblings)) {
     places = {is_reversed_ ? *places.rbegin() : *places.begin()};
   }
-  if (!places.contains(Bytes(entry))) return false;
+  // No owner need have the entry of a value that only the resolver has made.
+  bool is_anywhere = false;
+  if (resolved) {
+    const std::optional<Bytes> place = place_of(*resolved, key);
+    if (!place) return false;
+    is_anywhere = !places.contains(*place);
+    places = {*place};
+  }
+  if (!is_anywhere && !places.contains(Bytes(entry))) return false;
   if (!returned_.empty() && returned_.contains(hash128(key))) return false;
-  if (places.size() > 1 && returned_.size() < kReturnedKeysMax &&
+  if ((is_anywhere || places.size() > 1) && returned_.size() < kReturnedKeysMax &&
       !canary(IndexCanary::siblings_are_forgotten)) {
     returned_.insert(hash128(key));
   }

@@ -59,8 +59,6 @@ class IndexQuery {
   Status take_bounds(const QueryArguments& arguments);
   /// Nothing if the value does not match.
   std::optional<Bytes> place_of(BytesView value, BytesView key) const;
-  std::set<Bytes> places_of(BytesView key, std::span<const BytesView> values,
-                            std::optional<BytesView> resolved) const;
 
   JsonParser parse_;
   IndexDefinition index_;

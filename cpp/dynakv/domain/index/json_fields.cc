@@ -32,8 +32,7 @@ class FieldCollector final : public JsonEvents {
       ++skipped_depth_;
       return;
     }
-    Container& container = open_.emplace_back(Container{next_, is_object, {}});
-    for_each(next_.fields, [&](std::size_t i) { container.counts.at(i) = terms_[i].size(); });
+    open_.push_back({next_, is_object, {}});
   }
 
   void end() override {
@@ -47,14 +46,18 @@ class FieldCollector final : public JsonEvents {
 
   void name(BytesView name) override {
     if (skipped_depth_ > 0) return;
-    const Container& object = open_.back();
+    Container& object = open_.back();
     const std::size_t step = object.reached.step_count;
     next_ = {0, step + 1};
     for_each(object.reached.fields, [&](std::size_t i) {
       const auto& path = fields_[i].path;
-      if (step == path.size() || std::ranges::find(path[step], name) == path[step].end()) return;
+      if (step == path.size()) return;
+      const auto spelling = std::ranges::find(path[step], name);
+      if (spelling == path[step].end()) return;
       next_.fields |= Mask{1} << i;
-      terms_[i].resize(object.counts.at(i));
+      LastName& last = object.last_names.at(i);
+      if (last.spelling == &*spelling) terms_[i].resize(last.term_count);
+      last = {&*spelling, terms_[i].size()};
     });
   }
 
@@ -74,11 +77,15 @@ class FieldCollector final : public JsonEvents {
     Mask fields = 0;
     std::size_t step_count = 0;
   };
+  /// The last name in an object that a field has accepted, and its terms before that name.
+  struct LastName {
+    const Bytes* spelling = nullptr;
+    std::size_t term_count = 0;
+  };
   struct Container {
     Reached reached;
     bool is_object = false;
-    /// The terms that each field had before it.
-    std::array<std::size_t, kFieldsAtOnceMax> counts;
+    std::array<LastName, kFieldsAtOnceMax> last_names;
   };
 
   template <typename Visit>

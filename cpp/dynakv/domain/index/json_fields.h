@@ -1,7 +1,7 @@
 // Finds the terms of several fields in one pass over a JSON value.
 //
-// An array on a field's path stands for its elements, and an array in an array is skipped. Of names
-// in one object that a step accepts, the last counts.
+// An array on a field's path stands for its elements, and an array in an array is skipped. All
+// names that a step accepts count. A name that is repeated replaces its earlier value.
 #pragma once
 
 #include <cstddef>

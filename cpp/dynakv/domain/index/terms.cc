@@ -34,7 +34,7 @@ class TermText {
     rest_.remove_prefix(1);
     return taken;
   }
-  void expect(BytesView any_of) { is_ok_ = take(any_of) != 0 && is_ok_; }
+  bool is_at_digit() const { return !rest_.empty() && rest_[0] >= '0' && rest_[0] <= '9'; }
   BytesView digits(std::size_t count_max = BytesView::npos) {
     const BytesView taken =
         rest_.substr(0, std::min(rest_.find_first_not_of("0123456789"), count_max));
@@ -96,39 +96,38 @@ std::optional<Bytes> number_term(BytesView text) {
   return term + (is_negative ? kNegativeEnd : kTermEnd);
 }
 
-/// The seconds of `Z`, `+01`, `+0100` or `+01:00`, if one follows.
+/// The seconds of `10`, `10:30`, `1030`, `10:30:15` or `10:30:15.25`.
+std::int64_t read_clock(TermText& in, BytesView* fraction) {
+  const auto has_part = [&in] { return in.take(":") != 0 || in.is_at_digit(); };
+  std::int64_t seconds = std::int64_t{3600} * in.number(2, 23);
+  if (!has_part()) return seconds;
+  seconds += std::int64_t{60} * in.number(2, 59);
+  if (!has_part()) return seconds;
+  seconds += in.number(2, 60);
+  if (fraction != nullptr && in.take(".,") != 0) *fraction = in.some_digits();
+  return seconds;
+}
+
 std::int64_t read_utc_offset(TermText& in) {
   const char sign = in.take("+-Zz");
   if (sign != '+' && sign != '-') return 0;
-  std::int64_t seconds = std::int64_t{3600} * in.number(2, 23);
-  for (const std::int64_t unit : {60, 1}) {
-    if (in.is_finished()) break;
-    in.take(":");
-    seconds += unit * in.number(2, 59);
-  }
-  return sign == '-' ? -seconds : seconds;
+  return (sign == '-' ? -1 : 1) * read_clock(in, nullptr);
 }
 
 std::optional<Bytes> time_term(BytesView text) {
   namespace calendar = std::chrono;
   TermText in(text);
   const calendar::year year(static_cast<int>(in.number(4, 9999)));
-  in.expect("-");
+  in.take("-");
   const calendar::month month(in.number(2, 12));
-  in.expect("-");
+  in.take("-");
   const calendar::year_month_day date(year, month, calendar::day(in.number(2, 31)));
   if (!date.ok()) return std::nullopt;
   const auto days = calendar::sys_days(date) - calendar::sys_days(calendar::year(-1) / 1 / 1);
   std::int64_t seconds = std::int64_t{86400} * days.count();
   BytesView fraction;
   if (in.take("Tt ") != 0) {
-    seconds += std::int64_t{3600} * in.number(2, 23);
-    in.expect(":");
-    seconds += std::int64_t{60} * in.number(2, 59);
-    if (in.take(":") != 0) {
-      seconds += in.number(2, 60);
-      if (in.take(".,") != 0) fraction = in.some_digits();
-    }
+    seconds += read_clock(in, &fraction);
     seconds -= read_utc_offset(in);
   }
   if (!in.is_finished()) return std::nullopt;

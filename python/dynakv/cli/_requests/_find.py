@@ -92,11 +92,16 @@ def find(
 ) -> None:
     """List the keys whose records match, in the order of an index.
 
-    A value is read as JSON, or else as text: 7 is a number, and '"7"' and ann are texts. If more
-    than --limit keys may match, the option that continues the list is printed on standard error.
+    A value is read as JSON, or else as text: 7 is a number, and '"7"' and ann are texts. Put --
+    before a negative number. If more than --limit keys may match, the option that continues the
+    list is printed on standard error.
     """
     if null and as_json:
         raise typer.BadParameter("-0 and --json are mutually exclusive")
+    if "null" in (start, stop):
+        raise typer.BadParameter(
+            "null is no bound; omit the option, or write '\"null\"' for the text"
+        )
     equal = equal or []
     casts = [field.cast for field in index_named(index).fields] + [""] * len(equal)
     texts = [*equal, start, stop]

@@ -54,12 +54,13 @@ TEST(Extraction, ReadsTheSpellingsOfATime) {
   const auto time = [](const Bytes& text) { return of_field('"' + text + '"', "a:time"); };
   EXPECT_EQ(time("1970-01-01"), Terms{"@062198755200\001"});
   EXPECT_EQ(time("1970-01-01T00:00:01.250Z"), Terms{"@06219875520125\001"});
-  for (const char* same : {"1970-01-01 00:00", "1970-01-01t01:00:00,0+01", "1969-12-31T23:30-0030",
-                           "1970-01-01T00:00:30+00:00:30"}) {
+  for (const char* same :
+       {"1970-01-01 00:00", "1970-01-01t01:00:00,0+01", "1969-12-31T23:30-0030",
+        "1970-01-01T00:00:30+00:00:30", "19700101", "19700101T000000Z", "1970-01-01T00"}) {
     EXPECT_EQ(time(same), time("1970-01-01")) << same;
   }
-  for (const Bytes other : {"1970-02-30", "1970-1-1", "1970-01-01T24:00", "1970-01-01T00",
-                            "1970-01", "1970-01-01T00:00+1", "1970-01-01T00:00:00.", "19700101"}) {
+  for (const Bytes other : {"1970-02-30", "1970-1-1", "1970-01-01T24:00", "1970-W01-4", "1970-01",
+                            "1970-01-01T00:00+1", "1970-01-01T00:00:00.", "1970-01-01T00:"}) {
     EXPECT_EQ(time(other), Terms{"P" + other + "\001"});
   }
 }
@@ -81,6 +82,10 @@ TEST(Extraction, KeepsARecordWhoseOtherFieldsAreOdd) {
                                              nested(kJsonDepthMax - 1)}) {
     EXPECT_EQ(extracted("a", {R"({"b":)" + odd + R"(,"a":true})"}), Terms{"!"}) << odd;
   }
+  Bytes many;
+  for (int i = 0; i < 20'000; ++i) many += R"(1e999,"\\\ud83d\"1e999",)";
+  EXPECT_EQ(extracted("a", {R"({"b":[)" + many + R"(0],"a":[1e308,"\ud83d\ude00 1e999"]})"}),
+            of_field(R"([1e308,"\ud83d\ude00 1e999"])"));
   EXPECT_EQ(extracted("a", {"\357\273\277 {\"a\" : true}\r\n"}), Terms{"!"});
   EXPECT_EQ(extracted("a", {R"({"b":)" + nested(kJsonDepthMax) + R"(,"a":true})"}), Terms{});
   EXPECT_EQ(of_field(R"([NaN,Infinity,1e999,{},[true]])"), Terms{});
@@ -92,6 +97,7 @@ TEST(Extraction, FollowsArraysAlternativesAndTheLastOfEqualNames) {
   EXPECT_EQ(of_field(R"([{"b":true},{"b":0,"b":false},{"b":0,"b":{}}])", "a.b"), (Terms{" ", "!"}));
   EXPECT_EQ(extracted("a,b", {R"({"a":[false,true],"b":[0,null]})"}),
             (Terms{" \020", " 1", "!\020", "!1"}));
+  EXPECT_EQ(extracted("a|b", {R"({"a":0,"a":true,"b":null})"}), (Terms{"\020", "!"}));
   EXPECT_EQ(extracted("a,b", {R"({"a":true})"}), Terms{"!\002"});
   EXPECT_EQ(extracted("a,b", {R"({"b":true})"}), Terms{});
   EXPECT_EQ(extracted("a,b", {R"({"a":true,"b":0})", R"({"a":false,"b":null})"}),
