@@ -144,7 +144,10 @@ void NodeHealth::note_report(Instant now, const NodeId& node, const HealthReport
     record.round_trip = now - sent_at;
   }
   if (credible_symptom(now, record, report) != Symptom::none) {
-    const bool is_stalled = report.symptom != Symptom::slow_disk || report.sync_time >= kStallTime;
+    const bool is_far_behind = !view_.is_transferring(sent_at, node) &&
+                               now - sent_at >= kStallTime + common_round_trip(now);
+    const bool is_stalled =
+        report.symptom != Symptom::slow_disk || report.sync_time >= kStallTime || is_far_behind;
     return set_sick(now, node, record, {report.symptom, is_stalled});
   }
   if (is_measured) {

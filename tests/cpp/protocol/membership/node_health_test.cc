@@ -20,6 +20,7 @@ class NodeHealthTest : public ::testing::Test {
     bool answers = true;
     bool drops_large_packets = false;
     std::uint32_t request_count = 0;
+    Symptom symptom = Symptom::none;
   };
 
   NodeHealthTest() {
@@ -70,6 +71,7 @@ class NodeHealthTest : public ::testing::Test {
     if (!asked.answers || (asked.drops_large_packets && probe.padding.size() > 1400)) return;
     HealthReport report{probe.sent_at, probe.padding};
     report.request_count = asked.request_count;
+    report.symptom = asked.symptom;
     answers_.emplace(now_ + asked.round_trip, std::pair(send.to.front(), report));
   }
 
@@ -81,6 +83,18 @@ class NodeHealthTest : public ::testing::Test {
   std::map<NodeId, Peer> peers_;
   std::multimap<Instant, std::pair<NodeId, HealthReport>> answers_;
 };
+
+TEST_F(NodeHealthTest, ANodeWithASlowDiskIsStalledOnceItsRoundTripsAreLong) {
+  peer(0).symptom = Symptom::slow_disk;
+  run_until_sick(true);
+  EXPECT_FALSE(health().is_stalled(id(0)));
+  peer(0).round_trip = seconds(2);
+  run_until_sick(false, seconds(5));
+  for (int i = 0; i < 100; ++i) {
+    run_until_sick(false, NodeHealth::kInterval);
+    ASSERT_TRUE(health().is_stalled(id(0))) << i;
+  }
+}
 
 TEST_F(NodeHealthTest, PromptRequestsCauseNoProbes) {
   Outbox out;
