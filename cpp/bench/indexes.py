@@ -21,6 +21,7 @@ from cassandra.concurrent import execute_concurrent_with_args
 from cassandra_session import start_cassandra
 from paired import alternate, ratios, seconds_of, summary
 
+IDLE_CPU_S = 0.05
 MATCHES = 10
 PART = 1000
 QUERIES = 1000
@@ -64,6 +65,15 @@ def report(name: str, figures: tuple[list[float], list[float]], unit: str) -> No
     print(f"{name:<48}{medians}  {summary(ratios(*figures))}", flush=True)
 
 
+def cpu_when_idle(pids: list[int]) -> float:
+    """Return the servers' CPU time once their flushes and compactions have ended."""
+    used, last = peer_servers.cpu_seconds(pids), 0.0
+    while used - last > IDLE_CPU_S:
+        time.sleep(1)
+        used, last = peer_servers.cpu_seconds(pids), used
+    return used
+
+
 def median_us(read: Callable[[int], int], count: int) -> float:
     """Return the median time that it takes to read the records of a random customer."""
     times = []
@@ -105,10 +115,10 @@ class Bench:
         def cost(bucket: str) -> float:
             state = random.randbytes(4).hex()
             parts = [{key_of(it): record(it, state) for it in p} for p in parts_of(OVERWRITES)]
-            before = peer_servers.cpu_seconds(pids)
+            before = cpu_when_idle(pids)
             for part in parts:
                 writer.bucket(bucket).put_many(part)
-            return (peer_servers.cpu_seconds(pids) - before) / OVERWRITES * 1e6
+            return (cpu_when_idle(pids) - before) / OVERWRITES * 1e6
 
         costs = alternate(lambda: cost("two"), lambda: cost("plain"), self._rounds, warm_up=1)
         report("servers' CPU for an overwrite, against no index", costs, "µs")

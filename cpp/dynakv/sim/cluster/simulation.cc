@@ -219,7 +219,7 @@ void Simulation::send(int from, std::span<const NodeId> to, const Message& messa
     }
     if (options_.tracing) remark_repair(from, host, message);
     const std::uint8_t version = std::min(wire_version_of(from), wire_version_of(host));
-    if (row_of(message.body).since > version) {
+    if (first_version_of(message.body) > version) {
       answer_unknown(from, host, message);
       continue;
     }
