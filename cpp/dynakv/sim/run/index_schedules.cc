@@ -12,6 +12,7 @@
 #include "dynakv/domain/index/index_query.h"
 #include "dynakv/domain/layout/bucket_indexes.h"
 #include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/oracle/index_drift.h"
 #include "dynakv/sim/run/staged_cluster.h"
 
@@ -112,6 +113,9 @@ class IndexScheduleRun {
       fill(event == "twin");
     } else if (event == "short") {
       for (const int node : nodes) simulation_.node(node).disk().scan_count_max = 1;
+    } else if (event == "corrupt") {  // unlike "damage", without a restart that would find it
+      note_loss("damage", nodes);
+      simulation_.node(nodes.front()).disk().damage(object_key({kIndexedBucket, kStagedKey}));
     } else if (event == "find") {
       find(nodes);
     } else if (event == "step") {
