@@ -64,10 +64,11 @@ class FeedScheduleRun {
     if (event == "clear") written_ = planted_ = Object();
   }
 
+  /// The records lose their entries but keep their offsets, which a restart must find again.
   static void trim(SimDisk& disk) {
     const MemoryStore::Records state = disk.written().written(Space::node_state);
     for (const auto& [key, record] : state) {
-      if (key.starts_with(kFeedRecordPrefix)) disk.erase(Space::node_state, key);
+      if (key.starts_with(kFeedRecordPrefix)) disk.put(Space::node_state, key, Bytes(1, '\0'));
     }
     DYNAKV_CHECK(disk.write_step() && disk.sync());
   }

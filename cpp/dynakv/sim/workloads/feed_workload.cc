@@ -47,7 +47,8 @@ void FeedWorkload::add_consumer(const Bytes& bucket, Random random) {
   const auto one_of = [&](std::array<std::uint32_t, 3> sizes) {
     return sizes.at(random.below(sizes.size()));
   };
-  const bool gets_notices = plan_.simulation.network.orders_simultaneous;
+  // A hostile network would drop a notice without ending its connection.
+  const bool gets_notices = plan_.simulation.network.model == NetworkModel::stream;
   FeedConsumer& consumer = consumers_.emplace_back(
       simulation_, FeedConsumer::Setup{
                        .client = static_cast<int>(random.between(0, plan_.client_count - 1)),
