@@ -104,6 +104,7 @@ OPERATIONS = {
     "delete": ("plain lww crdt", "rwse", lambda b, k, **o: b.delete(k, **o)),
     "delete_many": ("plain", "rwse", lambda b, k, **o: b.delete_many([k], **o)),
     "scan": ("plain lww", "re", lambda b, k, **o: b.scan(k, **o)),
+    "find": ("plain", "re", lambda b, k, **o: b.find("key", k, **o)),
     "collections": ("plain", "r", lambda b, k, **o: b.collections(**o)),
     "range": ("plain crdt", "re", lambda b, k, **o: b.collection(k).range(**o)),
     "scan items": ("plain", "re", lambda b, k, **o: b.collection(k).scan(**o)),
@@ -132,7 +133,7 @@ CASES = [(name, bucket) for name, each in OPERATIONS.items() for bucket in each[
 def new_key(writer, name):
     """Return a key that has a value, items and, in a crdt bucket, a key of each type beside it."""
     key, bucket = f"k{next(_numbers)}.", writer.bucket(name, w="local_quorum")
-    bucket.put(key, b"{}")
+    bucket.put(key, b'{"key":"%s"}' % key.encode())
     if name != "lww":
         bucket.collection(key).put("item", b"old")
     if name == "crdt":
@@ -200,6 +201,7 @@ def test_every_method_with_options_is_covered():
 def sim():
     sim = dynakv.Simulation(6, seed=1, distance=0.04, **CLUSTER)
     clients = [sim.client(name, "dc1") for name in ("writer", "reader")]
+    clients[0].admin.create_index("plain", "key")
     sim.run_for(5)
     sim.partition([0, 1, 2, *clients], [3, 4, 5])
     sim.run_for(15)
@@ -209,6 +211,7 @@ def sim():
 @pytest.fixture(scope="module")
 def cluster():
     with dynakv.LocalCluster(6, storage="memory", http_api=True, **CLUSTER) as cluster:
+        cluster.client().admin.create_index("plain", "key")
         for node in (3, 4, 5):
             cluster.kill(node)
         yield cluster
