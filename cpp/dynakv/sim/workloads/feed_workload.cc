@@ -149,7 +149,9 @@ std::map<SimKey, std::string> FeedWorkload::differences(const FeedConsumer& cons
     DYNAKV_CHECK(simulation_.run_until([&] { return outcome.has_value(); }, kCatchUpTimeMax));
     const auto* got = outcome ? get_if<GetReply>(&*outcome) : nullptr;
     if (got == nullptr) continue;
-    const WallTime wall = simulation_.wall_of(simulation_.host_of_client(client));
+    // The cluster may be ahead, and an expired value is no change until it is collected.
+    const WallTime wall{std::max(
+        simulation_.wall_of(simulation_.host_of_client(client)).milliseconds, got->time_ms)};
     const auto copied = consumer.copy().find(key);
     const std::string stored = shown_state_of(got->object, wall);
     const std::string shown =
