@@ -7,6 +7,7 @@
 #include "dynakv/adapters/json/json_parser.h"
 #include "dynakv/domain/layout/bucket_indexes.h"
 #include "dynakv/protocol/messages/client/scan_messages.h"
+#include "dynakv/protocol/storage/index_audit.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "dynakv/sim/oracle/index_drift.h"
 #include "dynakv/sim/run/scenario.h"
@@ -70,6 +71,25 @@ TEST_F(IndexUpkeep, ABuildResumesAfterACrashAndQueriesFailUntilItEnds) {
   EXPECT_EQ(gauge("index_slots_unbuilt"), 0U);
   EXPECT_EQ(index_drift(node.disk(), parse_json, false), "");
   EXPECT_EQ(get_as<ScanReply>(query(QuorumSize::all())).names.size(), kKeyCount);
+}
+
+TEST_F(IndexUpkeep, AnAuditNoticesAMissingEntryAndAStrayOne) {
+  set_index(true, seconds(20));
+  const MemoryStore& disk = node.disk().written();
+  const BucketIndex index = *find_index(*simulation.newest_layout(), Scenario::kLww, "a");
+  const auto findings_without = [&](BytesView omitted) {
+    IndexAudit audit;
+    const Bytes& record =
+        disk.written(Space::node_state).at(index_key(kIndexRecordPrefix, index.id));
+    EXPECT_TRUE(audit.add_index(parse_json, Scenario::kLww, index, record));
+    for (const auto& [key, value] : disk.written(Space::objects)) {
+      EXPECT_TRUE(key == omitted || audit.add_record(key, value));
+    }
+    return audit.findings();
+  };
+  EXPECT_TRUE(findings_without({}).empty());
+  EXPECT_EQ(findings_without(entries().front()).at(0).stored, kKeyCount - 1);
+  EXPECT_EQ(findings_without(object_key({Scenario::kLww, "7"})).at(0).expected, kKeyCount - 1);
 }
 
 TEST_F(IndexUpkeep, ACorruptEntryTakesItsNodeOutOfQueriesAndIsSkippedByTheErasure) {
