@@ -49,7 +49,7 @@ class AsyncResults(AsyncGenerator[R, None]):
             self._on_cancel()
             raise
         except BaseException:
-            self._end()
+            self._steps, self._batch = self._steps_after_error(), None
             raise
         finally:
             self._is_running = False
@@ -61,6 +61,9 @@ class AsyncResults(AsyncGenerator[R, None]):
         self._check_is_idle()
         self._end()
         raise error if isinstance(error, BaseException) else kind
+
+    def _steps_after_error(self) -> Steps[R]:
+        return iter(())
 
     def _check_is_idle(self) -> None:
         if self._is_running:

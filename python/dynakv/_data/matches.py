@@ -11,7 +11,7 @@ from dynakv._common.arguments import check_number
 from dynakv._common.cursors import cursor_bytes, cursor_text
 from dynakv._common.exceptions import ArgumentTypeError, DynakvError
 from dynakv._common.options import RequestOptions
-from dynakv._data.async_results import AsyncResults
+from dynakv._data.async_results import AsyncResults, Steps
 from dynakv._data.connection import NextTag, no_tag
 from dynakv._data.loop import Wakeup
 from dynakv._data.requests import PART, BucketBase
@@ -151,12 +151,8 @@ class AsyncMatches(AsyncResults[GetResult[V]]):
         super().__init__(wakeup, query.steps(wakeup.next_tag))
         self._query = query
 
-    async def __anext__(self) -> GetResult[V]:
-        try:
-            return await super().__anext__()
-        except DynakvError:
-            self._steps = self._query.steps(self._wakeup.next_tag)
-            raise
+    def _steps_after_error(self) -> Steps[GetResult[V]]:
+        return self._query.steps(self._wakeup.next_tag)
 
     @property
     def cursor(self) -> str | None:

@@ -208,6 +208,36 @@ def test_asyncio_has_the_same_queries_and_they_fill_a_frame(shared, key):
     asyncio.run(main())
 
 
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_query_continues_after_an_error_of_the_resolver(shared, client, records, key, is_async):
+    client.admin.create_index(key, "n")
+    base = records.put("a", {"n": 0}, w="all").context
+    for number in 1, 2:
+        records.put("a", {"n": number}, context=base, w="all")
+    records.put("b", {"n": 3}, w="all")
+    errors = [ZeroDivisionError()]
+
+    def resolver(_):
+        if errors:
+            raise errors.pop()
+        return {"n": 1}
+
+    async def with_asyncio():
+        async with await dynakv.connect_async(shared.addresses) as kv:
+            matches = kv.bucket(key, codec=dynakv.json_codec, resolver=resolver).find("n")
+            with pytest.raises(ZeroDivisionError):
+                await anext(matches)
+            return [found async for found in matches]
+
+    def blocking():
+        matches = client.bucket(key, codec=dynakv.json_codec, resolver=resolver).find("n")
+        with pytest.raises(ZeroDivisionError):
+            next(matches)
+        return list(matches)
+
+    assert keys(asyncio.run(with_asyncio()) if is_async else blocking()) == ["a", "b"]
+
+
 def test_a_restore_creates_the_indexes_and_a_copy_does_not(client, records, key, tmp_path):
     client.admin.create_index(key, "n")
     records.put("a", {"n": 1})
