@@ -56,3 +56,18 @@ def test_indexes_are_listed_and_dropped(run_cli, find, key):
     assert "no index" in run_cli("index", "drop", key, "zip", exits=2).stderr
     assert "dynakv index create" in find("zip", exits=2).stderr
     assert len(json.loads(run_cli("status", "--json").stdout)["indexes"]) >= 9
+
+
+def test_status_shows_corrupt_and_unbuilt_indexes(run_cli, key, monkeypatch):
+    run_cli("index", "create", key, "n")
+    parts = (
+        dynakv.IndexStatus("b", "n", "n0", slots_unbuilt=0, corrupt=True),
+        dynakv.IndexStatus("b", "n", "n1", slots_unbuilt=1234, corrupt=False),
+    )
+    activity = dynakv.Activity((), (), indexes=parts)
+    monkeypatch.setattr(dynakv.Admin, "activity", lambda *_, **__: activity)
+    warnings = json.loads(run_cli("status", "--json").stdout)["warnings"]
+    assert [each for each in warnings if "index" in each] == [
+        "on n0, the index 'n' of bucket b is corrupt; drop it and create it again"
+    ]
+    assert "1,234" in run_cli("status").stdout
