@@ -470,6 +470,7 @@ def test_only_the_timeout_applies_to_a_strong_bucket():
     buckets = {"crdt": {"conflict": "strong"}}
     sim = dynakv.Simulation(3, seed=1, buckets=buckets)
     writer, bucket = sim.client("writer"), sim.client("app").bucket("crdt")
+    writer.admin.create_index("crdt", "key")
     calls = {name: each[2] for name, each in OPERATIONS.items()} | {
         "lock": lambda b, k, **o: b.lock(k, wait=0, **o).acquire(),
         "transact": lambda b, k, **o: b.collection(k).transact(lambda tx: tx.put("a", b""), **o),
