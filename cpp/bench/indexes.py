@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import partial
+from pathlib import Path
 
 import dynakv
 import peer_servers
@@ -72,6 +73,10 @@ def cpu_when_idle(pids: list[int]) -> float:
         time.sleep(1)
         used, last = peer_servers.cpu_seconds(pids), used
     return used
+
+
+def peak_mib(process: Path) -> float:
+    return int((process / "status").read_text().split("VmHWM:")[1].split()[0]) / 1024
 
 
 def median_us(read: Callable[[int], int], count: int) -> float:
@@ -158,8 +163,14 @@ class Bench:
         self._kv.admin.create_index("small", "customer")
         scan = seconds_of(lambda: sum(1 for _ in self._kv.bucket("large").scan()))
         time.sleep(2)  # until the nodes count as idle
+        folders = [Path(f"/proc/{node.pid}") for node in self._cluster.nodes]
+        for folder in folders:
+            (folder / "clear_refs").write_text("5")  # resets the peak
+        before = max(map(peak_mib, folders))
         build = seconds_of(lambda: self._kv.admin.create_index("large", "customer"))
         report("building an index, against a scan", ([build], [scan]), "s")
+        peak = max(map(peak_mib, folders))
+        report("a node's peak memory meanwhile, against before", ([peak], [before]), "MiB")
         while any(each.slots_unbuilt for each in self._kv.admin.activity().indexes):
             time.sleep(0.1)
 
