@@ -9,12 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from dataclasses import fields, is_dataclass
+from functools import lru_cache
 from typing import Any, NoReturn, TypeVar
 
 from dynakv._common.exceptions import ArgumentTypeError, SiblingsError
 from dynakv._values.by_field import ByField
 from dynakv._values.items import Items, items_codec, merge_items
-from dynakv._values.records import fields_of
+from dynakv._values.records import SCALARS, attribute_names, fields_of
 from dynakv._values.results import Resolver
 from dynakv._values.siblings import Sibling, write_order
 
@@ -90,20 +91,31 @@ def _fingerprint(item: object) -> int:
     if isinstance(item, (str, int, float)):
         return hash(item)
     if isinstance(item, (list, tuple)):
-        return hash(tuple(map(_fingerprint, item)))
+        is_flat = SCALARS.issuperset(map(type, item))
+        return hash(tuple(map(hash if is_flat else _fingerprint, item)))
+    if (compared := _compared_fields(type(item))) is not None:
+        return _fingerprint([getattr(item, name, None) for name in compared])
     if isinstance(item, Mapping):
         return hash(frozenset((key, _fingerprint(value)) for key, value in item.items()))
     if isinstance(item, Set):
         return hash(frozenset(map(_fingerprint, item)))
     if isinstance(item, bytearray):
         return hash(bytes(item))
-    if is_dataclass(item) and not isinstance(item, Hashable):
-        return _fingerprint([getattr(item, each.name) for each in fields(item) if each.compare])
     try:
         return hash(item)
     except TypeError:  # items with an equality of their own are compared one by one
         equality = getattr(type(item).__eq__, "__module__", "msgspec")
         return _fingerprint(fields_of(item)) if equality in ("pydantic.main", "msgspec") else 0
+
+
+@lru_cache(maxsize=1024)
+def _compared_fields(cls: type) -> Sequence[str] | None:
+    """Return the fields that decide the equality of a dataclass or struct that has no hash."""
+    if issubclass(cls, (Hashable, Mapping, Set)):
+        return None
+    if is_dataclass(cls):
+        return [each.name for each in fields(cls) if each.compare]
+    return None if hasattr(cls.__eq__, "__module__") else attribute_names(cls)
 
 
 def _distinct(items: Iterable[V]) -> list[V]:

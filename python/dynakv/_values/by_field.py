@@ -123,6 +123,8 @@ class _Record:
         else:
             self.form = stored_form(sibling)
             self._stamps = [stamps.decode(each)[0] for each in sibling._versions if has_stamps]
+        if self.form is not None:
+            self.form.open()
         parts = (self.form and self.form.parts) or {}
         self._forms = {id(part.value): part for part in parts.values()}
 

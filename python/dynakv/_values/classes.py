@@ -144,8 +144,7 @@ def with_unknown_fields(
     forms = [form for form in map(functions.foreign_form, olds) if form is not None]
     if not unknown_fields(functions.kind.converter, forms):
         return None
-    over = dataclasses.replace(codec, encode=functools.partial(functions.encode_over, forms))
-    return over.dump(codec.load(raw, key), key)
+    return _over(codec, forms).dump(codec.load(raw, key), key)
 
 
 def written_document(codec: Codec[Any], load: Callable[[], object], plain: bytes | None) -> Any:
@@ -221,7 +220,14 @@ def for_update(codec: Codec[V], siblings: Sequence[Sibling[V]], old: object) -> 
     if len(siblings) == 1 and functions.would_write(siblings[0]):
         return dataclasses.replace(codec, encode=functions.encode)
     newest_first = sorted(siblings, key=write_order, reverse=True)
-    olds = [form for form in map(stored_form, newest_first) if form is not None]
+    return _over(codec, [form for form in map(stored_form, newest_first) if form is not None])
+
+
+def _over(codec: Codec[V], olds: list[stored.Stored]) -> Codec[V]:
+    """Return the codec that writes in the form of these values, which must be unchanged so far."""
+    functions = _functions_of(codec)
+    assert functions is not None
+    stored.open_for_rewrite(olds)
     return dataclasses.replace(codec, encode=functools.partial(functions.encode_over, olds))
 
 

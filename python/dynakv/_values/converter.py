@@ -5,11 +5,17 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Mapping, Sequence, Set
+from datetime import date, time, timedelta
+from decimal import Decimal
+from itertools import chain
 from typing import Any
+from uuid import UUID
 
 from dynakv._values import documents
 from dynakv._values.records import (
+    SCALARS,
     Field,
+    columns_of,
     declared_fields,
     fields_of,
     is_raw,
@@ -17,6 +23,8 @@ from dynakv._values.records import (
     positions_of,
     unwrapped,
 )
+
+_LEAVES = str, int, date, time, timedelta, Decimal, UUID
 
 
 class Converter(ABC):
@@ -77,13 +85,15 @@ class Converter(ABC):
                     break
                 if is_raw(part):
                     written[key] = bytes(part)
-                elif isinstance(written[key], (dict, list)):
+                elif isinstance(written[key], (dict, list)) and _may_hold_sets([part]):
                     sort(part, written[key])
             # Without parts, a serializer has chosen another form.
             if parts and isinstance(written, list) and isinstance(value, Set):
                 written.sort(key=documents.rank)
 
         try:
+            if not _may_hold_sets([value]):
+                return raw
             document = documents.parse(raw)
             if not isinstance(document, (dict, list)):
                 return raw
@@ -91,3 +101,21 @@ class Converter(ABC):
             return documents.write(document)
         except RecursionError:  # the libraries can nest deeper than Python
             return raw
+
+
+def _may_hold_sets(values: Sequence[Any]) -> bool:
+    """Look at values of one class together. Raw JSON and unknown classes count as sets."""
+    kinds = set(map(type, values)) - SCALARS
+    for kind in kinds:
+        if issubclass(kind, _LEAVES):
+            continue
+        alike = [each for each in values if type(each) is kind]
+        if kind in (list, tuple, dict):
+            parts = [list(chain.from_iterable(map(dict.values, alike) if kind is dict else alike))]
+        elif (columns := columns_of(alike)) is not None:
+            parts = list(columns.values())
+        else:
+            return True
+        if any(map(_may_hold_sets, parts)):
+            return True
+    return False

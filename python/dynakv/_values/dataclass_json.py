@@ -11,11 +11,13 @@ import dataclasses
 import json
 import math
 from collections import abc
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from datetime import date, datetime, time
 from decimal import Decimal
 from enum import Enum
+from functools import partial
+from operator import itemgetter
 from types import NoneType, UnionType
 from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin, get_type_hints
 from uuid import UUID
@@ -23,10 +25,10 @@ from uuid import UUID
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._values.codecs import json_member
 from dynakv._values.converter import Converter
-from dynakv._values.records import is_typed_dict
+from dynakv._values.records import attribute_names, is_typed_dict
 
-# Takes JSON data and its path, such as ".lines[2].price". Raises ValueError.
-Reader = Callable[[Any, str], Any]
+# Takes JSON data. Raises ValueError.
+Reader = Callable[[Any], Any]
 
 _FROM_TEXT: dict[type, Callable[[str], object]] = {
     datetime: datetime.fromisoformat,
@@ -36,6 +38,8 @@ _FROM_TEXT: dict[type, Callable[[str], object]] = {
     UUID: UUID,
 }
 _ARRAYS = {list: list, tuple: tuple, set: set, frozenset: frozenset, abc.Sequence: list}
+_encode = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
+_PLAIN = frozenset({str, int, bool, NoneType})
 
 
 class DataclassJson(Converter):
@@ -43,56 +47,95 @@ class DataclassJson(Converter):
         self._read = Readers().of(hint)
 
     def dump(self, value: Any) -> bytes:
-        return json.dumps(to_data(value), ensure_ascii=False, separators=(",", ":")).encode()
+        return _encode(to_data(value)).encode()
 
     def dump_member(self, value: Any) -> bytes:
         return json_member(to_data(value))
 
     def load(self, raw: bytes) -> Any:
-        return self._read(json.loads(raw), "")
+        return self._read(json.loads(raw))
 
 
-def to_data(value: Any, path: str = "", order: Callable[[Any], Any] = sorted) -> Any:
+class _MismatchError(ValueError):
+    """Gathers its path, such as ".lines[2].price", on its way out of the value."""
+
+    path = ""
+
+    def at(self, step: str) -> _MismatchError:
+        self.path = step + self.path
+        return self
+
+    def __str__(self) -> str:
+        where = f"field {self.path.removeprefix('.')}: " if self.path else ""
+        return where + super().__str__()
+
+
+def _converted(convert: Reader, items: Iterable[Any], step: str = "[{}]") -> list[Any]:
+    made: list[Any] = []
+    try:
+        made.extend(map(convert, items))
+    except _MismatchError as error:
+        raise error.at(step.format(len(made))) from None
+    return made
+
+
+def to_data(value: Any, order: Callable[[Any], Any] = sorted) -> Any:
     """Return a value as the types that `json` writes, with a dataclass's fields in that order."""
-    if isinstance(value, Enum):
-        return to_data(value.value, path, order)
-    if isinstance(value, float) and not math.isfinite(value):
-        raise _mismatch(path, f"{value} has no JSON form")
-    if value is None or isinstance(value, (str, int, float)):
+    kind = type(value)
+    if kind in _PLAIN or (kind is list and _PLAIN.issuperset(map(type, value))):
         return value
-    if dataclasses.is_dataclass(value):
-        names = order(field.name for field in dataclasses.fields(value))
-        return {name: to_data(getattr(value, name), f"{path}.{name}", order) for name in names}
-    if isinstance(value, abc.Mapping):
-        pairs = value.items()
-        return {str(to_data(key)): to_data(it, f"{path}[{key!r}]", order) for key, it in pairs}
+    if (names := attribute_names(kind)) is not None and not isinstance(value, Enum):
+        data = {}
+        try:
+            for name in order(names):
+                part = getattr(value, name)
+                data[name] = part if type(part) in _PLAIN else to_data(part, order)
+        except _MismatchError as error:
+            raise error.at(f".{name}") from None
+        return data
+    if isinstance(value, Enum):
+        return to_data(value.value, order)
+    if isinstance(value, float) and not math.isfinite(value):
+        raise _MismatchError(f"{value} has no JSON form")
+    if isinstance(value, (str, int, float)):
+        return value
     if isinstance(value, (set, frozenset)):
-        value = sorted(value, key=lambda member: json.dumps(to_data(member, f"{path}[]", list)))
+        texts = _converted(lambda member: json.dumps(to_data(member, list)), value, "[]")
+        value = [member for _, member in sorted(zip(texts, value, strict=True), key=itemgetter(0))]
     if isinstance(value, (list, tuple)):
-        return [to_data(each, f"{path}[{index}]", order) for index, each in enumerate(value)]
+        return _converted(partial(to_data, order=order), value)
+    if isinstance(value, abc.Mapping):
+        return _converted_items(lambda key: str(to_data(key)), partial(to_data, order=order), value)
     if isinstance(value, (date, time)):
         return value.isoformat()
     if isinstance(value, (Decimal, UUID)):
         return str(value)
-    raise _mismatch(path, f"{type(value).__name__} has no JSON form")
+    raise _MismatchError(f"{kind.__name__} has no JSON form")
 
 
-def _mismatch(path: str, problem: str) -> ValueError:
-    return ValueError(f"field {path.removeprefix('.')}: {problem}" if path else problem)
+def _converted_items(of_key: Reader, of_value: Reader, items: abc.Mapping[Any, Any]) -> Any:
+    made = {}
+    for key, each in items.items():
+        name = of_key(key)
+        try:
+            made[name] = of_value(each)
+        except _MismatchError as error:
+            raise error.at(f"[{key!r}]") from None
+    return made
 
 
-def _checked(data: Any, path: str, *kinds: type) -> Any:
+def _checked(kinds: tuple[type, ...], data: Any) -> Any:
     if type(data) not in kinds:
-        raise _mismatch(path, f"expected {kinds[0].__name__}, found {type(data).__name__}")
+        raise _MismatchError(f"expected {kinds[0].__name__}, found {type(data).__name__}")
     return data
 
 
 def _parser(parse: Callable[[Any], object], name: str, *kinds: type) -> Reader:
-    def read(data: Any, path: str) -> object:
+    def read(data: Any) -> object:
         with suppress(ValueError, ArithmeticError):
             if not kinds or type(data) in kinds:
                 return parse(data)
-        raise _mismatch(path, f"expected a valid {name}")
+        raise _MismatchError(f"expected a valid {name}")
 
     return read
 
@@ -109,14 +152,19 @@ class _Record:
     # The fields that the constructor does not take.
     attributes: set[str] = dataclasses.field(default_factory=set)
 
-    def __call__(self, data: Any, path: str) -> object:
-        _checked(data, path, dict)
-        values = {}
-        for name, each in data.items():
-            if name in self.fields:
-                values[name] = self.fields[name](each, f"{path}.{name}")
+    def __call__(self, data: Any) -> object:
+        values, fields = {}, self.fields
+        items = _checked((dict,), data).items()
+        try:
+            for name, each in items:
+                if name in fields:
+                    values[name] = fields[name](each)
+        except _MismatchError as error:
+            raise error.at(f".{name}") from None
         if not self.required <= values.keys():
-            raise _mismatch(f"{path}.{min(self.required - values.keys())}", "it is missing")
+            raise _MismatchError("it is missing").at(f".{min(self.required - values.keys())}")
+        if not self.attributes:
+            return self.cls(**values)
         later = {name: values.pop(name) for name in self.attributes if name in values}
         made = self.cls(**values)
         for name, value in later.items():
@@ -139,11 +187,11 @@ class Readers:
         """Return the reader of a type, or raise `ArgumentTypeError`."""
         kind, arguments = get_origin(hint) or hint, get_args(hint)
         if kind in (Any, object):
-            return lambda data, _: data
+            return lambda data: data
         if kind in (str, int, bool, NoneType):
-            return lambda data, path: _checked(data, path, kind)
+            return partial(_checked, (kind,))
         if kind is float:
-            return lambda data, path: _checked(data, path, float, int)
+            return partial(_checked, (float, int))
         if kind in _FROM_TEXT:
             return _parser(_FROM_TEXT[kind], kind.__name__, str)
         if kind in (Final, Annotated) or _qualifier(hint):
@@ -168,23 +216,23 @@ class Readers:
         others = [each for each in hints if each is not NoneType]
         if len(others) == 1:
             read = self.of(others[0])
-            return lambda data, path: None if data is None else read(data, path)
+            return lambda data: None if data is None else read(data)
         records = [self._record(each) for each in others if _is_record(each)]
         kinds = [each for each in hints if not _is_record(each)]
         if not set(kinds) <= {str, int, float, bool, NoneType}:  # JSON might not tell them apart
             raise _unsupported(" | ".join(map(repr, hints)))
         kinds = [dict] * bool(records) + kinds + [int] * (float in kinds)
 
-        def read_any(data: Any, path: str) -> object:
-            if type(_checked(data, path, *kinds)) is not dict:
+        def read_any(data: Any) -> object:
+            if type(_checked(tuple(kinds), data)) is not dict:
                 return data
             best = max(record.fit(data) for record in records)
             tied = [record for record in records if record.fit(data) == best]
             *first, last = sorted(tied, key=lambda record: len(record.fields))
             for record in first:
                 with suppress(ValueError):
-                    return record(data, path)
-            return last(data, path)
+                    return record(data)
+            return last(data)
 
         return read_any
 
@@ -192,24 +240,20 @@ class Readers:
         readers = [self.of(each) for each in hints if each is not ...]
         is_fixed = kind is tuple and hints[-1] is not ...
 
-        def read(data: Any, path: str) -> object:
-            _checked(data, path, list)
-            if is_fixed and len(data) != len(readers):
-                raise _mismatch(path, f"expected {len(readers)} items, found {len(data)}")
-            return kind(
-                readers[index if is_fixed else 0](each, f"{path}[{index}]")
-                for index, each in enumerate(data)
-            )
+        def read(data: Any) -> object:
+            _checked((list,), data)
+            if not is_fixed:
+                return kind(_converted(readers[0], data))
+            if len(data) != len(readers):
+                raise _MismatchError(f"expected {len(readers)} items, found {len(data)}")
+            return kind(_converted(lambda it: it[0](it[1]), zip(readers, data, strict=True)))
 
         return read
 
     def _mapping(self, key_hint: Any, value_hint: Any) -> Reader:
         read_key = _parser(int, "int as a key") if key_hint is int else self.of(key_hint)
         read = self.of(value_hint)
-        return lambda data, path: {
-            read_key(key, path): read(each, f"{path}[{key!r}]")
-            for key, each in _checked(data, path, dict).items()
-        }
+        return lambda data: _converted_items(read_key, read, _checked((dict,), data))
 
     def _record(self, cls: type) -> _Record:
         if cls in self._known:

@@ -6,10 +6,13 @@ A *document* is what `json.loads` returns, except that each number is its text, 
 from __future__ import annotations
 
 import json
+import math
 from typing import Any
 
 _DECODER = json.JSONDecoder(parse_float=str.encode, parse_int=str.encode, parse_constant=str.encode)
-_encode = json.JSONEncoder(ensure_ascii=False).encode
+# The encoder escapes control characters in strings, so it can write one only as a separator.
+_COLON = "\0"
+_PLACEHOLDER = b'{""\0NaN}'
 
 
 def parse(raw: bytes) -> Any:
@@ -17,16 +20,29 @@ def parse(raw: bytes) -> Any:
 
 
 def write(document: Any, *, sort_keys: bool = False) -> bytes:
-    def text(part: Any) -> str:
-        if isinstance(part, dict):
-            keys = sorted(part) if sort_keys else part
-            return "{" + ",".join([f"{_encode(key)}:{text(part[key])}" for key in keys]) + "}"
-        if isinstance(part, list):
-            return "[" + ",".join([text(each) for each in part]) + "]"
-        return part.decode() if isinstance(part, bytes) else _encode(part)
+    """Have the library write a placeholder for each number, and fill those in."""
+    numbers: list[bytes] = []
 
+    def placeholder(number: bytes) -> dict[str, float]:
+        numbers.append(number)
+        return {"": math.nan}
+
+    text = json.dumps(
+        document,
+        ensure_ascii=False,
+        check_circular=False,
+        separators=(",", _COLON),
+        sort_keys=sort_keys,
+        default=placeholder,
+    )
     # The escape of a lone surrogate is the same in Python and in JSON.
-    return text(document).encode(errors="backslashreplace")
+    template = text.encode(errors="backslashreplace").replace(b"%", b"%%")
+    return template.replace(_PLACEHOLDER, b"%b").replace(_COLON.encode(), b":") % tuple(numbers)
+
+
+def identity(document: Any) -> str:
+    """Return a text that is equal for documents which are written alike."""
+    return repr(document)
 
 
 def rank(document: Any) -> tuple[Any, ...]:

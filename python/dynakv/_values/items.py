@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Sequence, Set
+from itertools import chain
 from typing import TypeVar
 
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError
@@ -24,8 +25,8 @@ def _checked(item: object) -> str:
     return item
 
 
-def _new_tag() -> frozenset[str]:
-    return frozenset({random_bits(8 * TAG_BYTES).to_bytes(TAG_BYTES).hex()})
+def _new_tag() -> list[str]:
+    return [random_bits(8 * TAG_BYTES).to_bytes(TAG_BYTES).hex()]
 
 
 class Items(Set[str]):
@@ -53,7 +54,7 @@ class Items(Set[str]):
     __slots__ = ("_removed", "_tags")
 
     def __init__(self, items: Iterable[str] | None = None) -> None:
-        self._tags: dict[str, frozenset[str]]
+        self._tags: dict[str, list[str]]  # as they are stored: sorted, and never changed
         self._removed: frozenset[str]
         if isinstance(items, Items):
             self._tags, self._removed = items._tags, items._removed
@@ -67,22 +68,24 @@ class Items(Set[str]):
         return frozenset(it)
 
     @classmethod
-    def _made(cls, tags: dict[str, frozenset[str]], removed: frozenset[str]) -> Items:
+    def _made(cls, tags: dict[str, list[str]], removed: frozenset[str]) -> Items:
+        if removed and not removed.isdisjoint(chain.from_iterable(tags.values())):
+            tags = {item: [it for it in its if it not in removed] for item, its in tags.items()}
         made = cls()
-        left = {item: found - removed for item, found in tags.items()}
-        made._tags = {item: left[item] for item in sorted(left) if left[item]}
+        made._tags = {item: its for item in sorted(tags) if (its := tags[item])}
         made._removed = removed
         return made
 
     def add(self, *items: str) -> Items:
         """Return a new set with these items added. The add wins over a concurrent remove."""
-        new = {item: self._tags.get(_checked(item), frozenset()) | _new_tag() for item in items}
-        return self._made({**self._tags, **new}, self._removed)
+        new = {item: sorted(self._tags.get(_checked(item), []) + _new_tag()) for item in items}
+        return self._made(self._tags | new, self._removed)
 
     def remove(self, *items: str) -> Items:
         """Return a new set without these items. Items that are not in the set are ignored."""
-        tags = (self._tags.get(_checked(item), frozenset()) for item in items)
-        return self._made(self._tags, self._removed.union(*tags))
+        left = dict(self._tags)
+        tags = [left.pop(_checked(item), []) for item in items]
+        return self._made(left, self._removed.union(*tags))
 
     def __contains__(self, item: object) -> bool:
         return item in self._tags
@@ -108,12 +111,13 @@ def merge_items(siblings: Sequence[Sibling[Items]]) -> Items:
     >>> merge_items([Sibling(cart.remove("milk")), Sibling(cart.add("tea"))])
     Items(['eggs', 'tea'])
     """
-    tags: dict[str, frozenset[str]] = {}
+    tags: dict[str, list[str]] = {}
     removed: frozenset[str] = frozenset()
     for sibling in siblings:
         removed |= sibling.value._removed
         for item, found in sibling.value._tags.items():
-            tags[item] = tags.get(item, frozenset()) | found
+            if (known := tags.setdefault(item, found)) != found:
+                tags[item] = sorted({*known, *found})
     return Items._made(tags, removed)
 
 
@@ -123,14 +127,16 @@ def _encode(items: Items) -> bytes:
             f"values in this bucket must be Items, not {type(items).__name__}; change the stored "
             "value with Items(value).add(…) and .remove(…)"
         )
-    tags = {item: sorted(found) for item, found in items._tags.items()}
-    return json.dumps({"items": tags, "removed": sorted(items._removed)}).encode()
+    return json.dumps({"items": items._tags, "removed": sorted(items._removed)}).encode()
 
 
 def _decode(raw: bytes) -> Items:
     stored = json.loads(raw)
     try:
-        tags = {str(item): frozenset(map(str, found)) for item, found in stored["items"].items()}
+        tags = stored["items"]
+        kinds = set(map(type, tags.values())), set(map(type, chain.from_iterable(tags.values())))
+        if not (kinds[0] <= {list} and kinds[1] <= {str}):
+            raise TypeError
         return Items._made(tags, frozenset(map(str, stored["removed"])))
     except (KeyError, TypeError, AttributeError) as error:
         raise ConfigError("the value is not an Items set; another codec wrote it") from error

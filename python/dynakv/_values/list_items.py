@@ -14,7 +14,7 @@ from dynakv._values.converter import Converter
 from dynakv._values.stored import Stored
 
 # A key of a record, and its value.
-_Mark = tuple[str, bytes]
+_Mark = tuple[str, str]
 
 
 def origins_of_items(
@@ -60,9 +60,9 @@ def _origins_in(
 
 def _confused_twins(olds: list[Stored], found: list[Stored | None]) -> set[Stored]:
     """Return the items that differ only in unknown fields, unless all are found in their order."""
-    groups: dict[bytes, list[Stored]] = defaultdict(list)
+    groups: dict[str, list[Stored]] = defaultdict(list)
     for old in olds:
-        groups[documents.write(old.written)].append(old)
+        groups[documents.identity(old.written)].append(old)
     places = {old: at for at, old in enumerate(found)}
     twins: set[Stored] = set()
     for first, *others in groups.values():
@@ -75,12 +75,12 @@ def _confused_twins(olds: list[Stored], found: list[Stored | None]) -> set[Store
 
 def _form(index: object, item: Any) -> object:
     """A record that equals one at another index can do so by chance."""
-    return documents.write(item), isinstance(item, dict) and index
+    return documents.identity(item), isinstance(item, dict) and index
 
 
 def _marks(item: Any) -> list[_Mark]:
     pairs = item.items() if isinstance(item, dict) else ()
-    return [(key, documents.write(part)) for key, part in pairs]
+    return [(key, documents.identity(part)) for key, part in pairs]
 
 
 class _Records:

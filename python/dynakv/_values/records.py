@@ -10,10 +10,12 @@ import dataclasses
 import functools
 import inspect
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
 
+SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
 NO_DEFAULT: Any = dataclasses.MISSING
 # A merge ignores these errors of a class's own checks, which a write repeats.
 _REFUSALS = (ValueError, TypeError, AssertionError)
@@ -89,18 +91,43 @@ def declared_fields(cls: type) -> tuple[Field, ...]:
     return tuple(fields)
 
 
+@functools.lru_cache(maxsize=1024)
+def attribute_names(cls: type) -> tuple[str, ...] | None:
+    """Return the fields of a struct or a dataclass; None for any other class."""
+    if is_struct(cls):
+        return cls.__struct_fields__  # type: ignore[attr-defined, no-any-return]
+    if dataclasses.is_dataclass(cls):
+        return tuple(field.name for field in dataclasses.fields(cls))
+    return None
+
+
+@functools.lru_cache(maxsize=1024)
+def _model_names(cls: type) -> tuple[str, ...] | None:
+    return tuple(cls.model_fields) if is_model(cls) else None  # type: ignore[attr-defined]
+
+
 def fields_of(value: Any) -> dict[str, Any] | None:
     """Return the fields of an instance of such a class; None for any other value."""
-    if is_model(type(value)):
+    if (names := _model_names(type(value))) is not None:
         # Iterating over a model would also yield its cached properties.
-        names = type(value).model_fields
-        return {name: it for name, it in vars(value).items() if name in names} | (
-            value.model_extra or {}
-        )
-    if is_struct(type(value)):
-        return {name: getattr(value, name) for name in value.__struct_fields__}
-    if dataclasses.is_dataclass(type(value)):
-        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+        own = {name: it for name, it in vars(value).items() if name in names}
+        return own | (value.model_extra or {})
+    names = attribute_names(type(value))
+    return None if names is None else {name: getattr(value, name) for name in names}
+
+
+def columns_of(values: Sequence[Any]) -> dict[str, list[Any]] | None:
+    """Return each field of records or dicts of one class; None unless all have the same fields."""
+    cls = type(values[0])
+    if (names := attribute_names(cls)) is not None:
+        return {name: list(map(attrgetter(name), values)) for name in names}
+    if cls is dict and set(map(len, values)) == {len(values[0])}:
+        names = tuple(values[0])
+    elif _model_names(cls) is not None and not any(map(attrgetter("__pydantic_extra__"), values)):
+        names, values = _model_names(cls), list(map(vars, values))
+    if names is not None and {str}.issuperset(map(type, names)):
+        with suppress(KeyError):
+            return {name: list(map(itemgetter(name), values)) for name in names}
     return None
 
 
@@ -147,12 +174,13 @@ def _init_only_defaults(cls: type) -> list[Any]:
     return [each.default for name, each in parameters.items() if name in others]
 
 
-def excluded_fields(value: Any) -> set[str]:
+@functools.lru_cache(maxsize=1024)
+def excluded_fields(cls: type) -> frozenset[str]:
     """Return the fields that pydantic may be told not to store, or not to read."""
-    fields = getattr(type(value), "__pydantic_fields__", {})
+    fields = getattr(cls, "__pydantic_fields__", {})
     excluded = {name for name, field in fields.items() if field.exclude}
-    for each in dataclasses.fields(value) if dataclasses.is_dataclass(value) else ():
+    for each in dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ():
         options = each.default, *getattr(each.type, "__metadata__", ())
         if not each.compare and (not each.init or any(getattr(it, "exclude", 0) for it in options)):
             excluded.add(each.name)
-    return excluded
+    return frozenset(excluded)

@@ -37,6 +37,9 @@ class Rewrite:
         self._keeps_unknown = keeps_unknown
         self._olds = [] if is_fresh else olds
         self._every = [part for old in olds for part in old.walk()]
+        # Only unknown fields, and other siblings, can change a part that the caller has left alone.
+        self._is_simple = len(olds) == 1 and not any(it.unknown for it in self._every[1:])
+        self._has_nothing_to_move = all(it.data == it.written for it in self._every[1:])
         self._same: dict[int, Stored] = {}
         self._names: dict[int, Path] = {}  # by the identity of a Field
         self._uses_aliases = False
@@ -62,23 +65,23 @@ class Rewrite:
 
     def _perhaps_moved(self) -> Iterator[Stored]:
         """Yield the parts of the records that a changed one may be instead of its origin."""
-        missing: dict[tuple[type, bytes], dict[bytes, Stored]] = defaultdict(dict)
+        missing: dict[tuple[type, str], dict[str, Stored]] = defaultdict(dict)
         types = {type(origin.value) for _, origin in self._changed}
         for old in self._every:
             if old not in self._unchanged and type(old.value) in types and old.parts:
-                missing[type(old.value), documents.write(old.written)][old.foreign()] = old
+                missing[type(old.value), documents.identity(old.written)][old.foreign()] = old
         for new, origin in self._changed:
-            equal = missing.get((type(origin.value), documents.write(new)), {})
+            equal = missing.get((type(origin.value), documents.identity(new)), {})
             if other := next((equal[it] for it in equal if it != origin.foreign()), None):
                 yield from (*other.walk(), *origin.walk())
 
     def _note_objects(self, old: Stored) -> None:
-        if old.parts is None:
+        if old.parts is None and not old.is_closed:
             return
         is_record = isinstance(old.data, dict) or is_positional(old.value)
         if isinstance(old.value, (list, Set)) or (is_record and old.value is not None):
             self._same[id(old.value)] = old
-        for part in () if old.is_unpaired else old.parts.values():
+        for part in old.parts.values() if old.parts and not old.is_unpaired else ():
             self._note_objects(part)
 
     def _note_names(self, old: Stored) -> None:
@@ -96,12 +99,19 @@ class Rewrite:
             self._unchanged.add(same)
         self._unchanged.update(it for it in origins if it.parts and it.written == new)
         for origin in origins:
-            if (origin.parts is None or origin.is_unpaired) and _is_same(origin.written, new):
-                self._kept.update(origin.walk())
-                self._unchanged.update(origin.walk())
+            is_whole = self._is_simple and origin.label
+            if (is_whole or origin.parts is None or origin.is_unpaired) and _is_same(
+                origin.written, new
+            ):
+                self._kept.update(parts := origin.walk())
+                self._unchanged.update(parts)
                 return origin.data
         if not isinstance(new, (dict, list)):
             return new
+        if any(origin.is_closed for origin in origins):
+            if self._has_nothing_to_move:
+                return new
+            origins = []
         values = parts_of(self._converter, value, new)
         if isinstance(new, list) and not is_positional(value):
             known = [self._same.get(id(values.get(at))) for at in range(len(new))]
@@ -174,7 +184,7 @@ def _is_same(old: Any, new: Any) -> bool:
     """Unlike equality, this respects the order of keys."""
     if old is ABSENT or old != new:
         return False
-    return not isinstance(new, (dict, list)) or documents.write(old) == documents.write(new)
+    return not isinstance(new, (dict, list)) or documents.identity(old) == documents.identity(new)
 
 
 def _stays_absent(field: Field, value: Any, new: Any, origins: Sequence[Stored]) -> bool:

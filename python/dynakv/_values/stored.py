@@ -6,7 +6,7 @@ the fields that it does not know, and has its own form for a number or a time.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -17,10 +17,11 @@ from dynakv._values.records import Path, is_struct, positions_of, unwrapped
 ABSENT: Any = object()
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, slots=True)
 class Stored:
     """One part of a value."""
 
+    converter: Converter
     # As it was decoded; None if it cannot be found.
     value: Any
     # As it is stored.
@@ -32,8 +33,10 @@ class Stored:
     # Its place in the stored form of its parent.
     path: Path = ()
     # Its stored parts, by the keys or indexes that a put would give them. None if it has no parts,
-    # or if the two forms have different shapes.
+    # if the two forms have different shapes, or while it is closed.
     parts: dict[Any, Stored] | None = None
+    # It is stored as a put would write it, and its parts have not been needed so far.
+    is_closed: bool = False
     # Its items cannot be paired with the decoded ones, so one of those stands for all. That is so
     # in a set, and in a list that a validator has sorted or filtered.
     is_unpaired: bool = False
@@ -44,21 +47,52 @@ class Stored:
     # The names of a record's fields, by the keys or indexes that a put would give them.
     names: dict[Any, str] = field(default_factory=dict)
 
-    def walk(self) -> Iterator[Stored]:
-        yield self
-        for part in (self.parts or {}).values():
-            yield from part.walk()
+    def walk(self) -> list[Stored]:
+        """Return it and its parts at every depth, except those within closed ones."""
+        found = [self]
+        for part in self.parts.values() if self.parts else ():
+            found += part.walk() if part.parts else (part,)
+        return found
 
-    def foreign(self) -> bytes:
+    def open(self) -> None:
+        """Find its parts. The value must not have been changed."""
+        if self.is_closed:
+            self.is_closed = False
+            _add_parts(self)
+
+    def foreign(self) -> str:
         """Return the unknown fields of this part and of all within it, for comparisons."""
-        return documents.write([part.unknown for part in self.walk() if part.unknown])
+        return documents.identity([part.unknown for part in self.walk() if part.unknown])
 
 
 def read(converter: Converter, value: Any, raw: bytes) -> Stored:
     """Return the tree of a value that was decoded from these bytes."""
-    root = Stored(unwrapped(value), documents.parse(raw), documents.parse(converter.dump(value)))
-    _add_parts(converter, root)
+    data, written = documents.parse(raw), converter.dump(value)
+    root = Stored(
+        converter, unwrapped(value), data, data if written == raw else documents.parse(written)
+    )
+    _add_parts(root)
     return root
+
+
+def open_for_rewrite(olds: Sequence[Stored]) -> None:
+    """Open all parts if a record within a closed one may be confused with another, or renamed."""
+    inner = [part for old in olds for part in old.walk()[1:]]
+    has_aliases = any(part.path != (key,) for it in (*olds, *inner) for key, part in _items(it))
+    has_aliases = has_aliases or any(old.converter.unaliased for old in olds)
+    if len(olds) > 1 or has_aliases or any(part.unknown for part in inner):
+        for old in olds:
+            _open_all(old)
+
+
+def _items(whole: Stored) -> Iterable[tuple[Any, Stored]]:
+    return whole.parts.items() if whole.parts else ()
+
+
+def _open_all(whole: Stored) -> None:
+    whole.open()
+    for _, part in _items(whole):
+        _open_all(part)
 
 
 def is_positional(value: Any) -> bool:
@@ -79,22 +113,22 @@ def _any_of(items: dict[Any, Any]) -> Any:
     return next(iter(items.values())) if len(set(map(type, items.values()))) == 1 else None
 
 
-def _add_parts(converter: Converter, whole: Stored) -> None:
+def _add_parts(whole: Stored) -> None:
     value, data, written = whole.value, whole.data, whole.written
     if type(data) is not type(written) or not isinstance(data, (dict, list)):
         return
-    values = parts_of(converter, value, written)
+    values = parts_of(whole.converter, value, written)
     if isinstance(data, dict):
-        _pair(converter, whole, values, data, written)
+        _pair(whole, values, data, written)
         return
     data, written = dict(enumerate(data)), dict(enumerate(written))
     if is_positional(value) or (len(data) == len(written) and not isinstance(value, Set)):
-        _pair(converter, whole, values, data, written)
+        _pair(whole, values, data, written)
         if is_positional(value) or not _is_reordered(whole):
             return
     whole.is_unpaired = True
     stand_ins = dict.fromkeys(data, _any_of(values)), dict.fromkeys(data, written.get(0))
-    _pair(converter, whole, stand_ins[0], data, stand_ins[1])
+    _pair(whole, stand_ins[0], data, stand_ins[1])
 
 
 def _is_reordered(whole: Stored) -> bool:
@@ -110,13 +144,9 @@ def _is_reordered(whole: Stored) -> bool:
 
 
 def _pair(
-    converter: Converter,
-    whole: Stored,
-    values: dict[Any, Any],
-    data: dict[Any, Any],
-    written: dict[Any, Any],
+    whole: Stored, values: dict[Any, Any], data: dict[Any, Any], written: dict[Any, Any]
 ) -> None:
-    value = whole.value
+    converter, value = whole.converter, whole.value
     fields = converter.fields(value) if isinstance(whole.data, dict) else ()
     places: dict[Any, tuple[Path, ...]] = {key: ((key,),) for key in written}
     if fields:
@@ -129,8 +159,12 @@ def _pair(
         for path in paths:
             if (found := _find(data, path)) is not ABSENT:
                 label = whole.label + (f".{key}" if isinstance(key, str) else "[]")
-                part = Stored(values.get(key), found, written.get(key, ABSENT), label, path)
-                _add_parts(converter, part)
+                its = written.get(key, ABSENT)
+                part = Stored(converter, values.get(key), found, its, label, path)
+                if isinstance(found, (dict, list)):
+                    part.is_closed = found == its
+                    if not part.is_closed:
+                        _add_parts(part)
                 whole.parts[key] = part
                 break
     names: dict[Any, str] = {each.written: each.name for each in fields}
