@@ -19,7 +19,7 @@ from dynakv._data import steps
 from dynakv._import.records import Record
 from dynakv._import.targets import Targets
 from dynakv._import.typed_json import KINDS, elements_of, steps_for
-from dynakv._import.values import ValueChoice, ValuesOf, about, joined
+from dynakv._import.values import ValueChoice, ValuesOf, about, joined, located
 
 __all__ = ["ImportCheck"]
 
@@ -50,13 +50,15 @@ class ImportCheck:
     def add(self, records: Iterable[Record]) -> None:
         values = self._choice.of(records)
         for count, record in enumerate(values, 1):
-            with about(record):
+            try:
                 if self._keyspace != (keyspace := (record.bucket, bool(record.collection))):
                     self._check_keyspace(record)
                     self._keyspace = keyspace
                 self._check_value(record)
                 if self._exceeds("sibling_count_max", count):
                     raise TooManySiblings
+            except DynakvError as error:
+                raise located(error, record) from None
         if len(values) > 1 and self._exceeds("object_bytes_max", sum(len(v.value) for v in values)):
             with about(values[-1]):
                 raise TooManySiblings

@@ -46,7 +46,7 @@ def compact_json(value: Any) -> str:
     """Return a parsed value in the form that `json_codec` writes, with its numbers unchanged."""
     if isinstance(value, Number):
         return value
-    if isinstance(value, dict):
+    if isinstance(value, dict) and not {str}.issuperset(map(type, value.values())):
         fields = (f"{compact_json(name)}:{compact_json(value[name])}" for name in value)
         return "{" + ",".join(fields) + "}"
     if isinstance(value, list):
@@ -67,7 +67,7 @@ def _constant(name: str) -> NoReturn:
     raise ValueError(f"{name} is not valid JSON; use null or a string")
 
 
-_encode = json.JSONEncoder(ensure_ascii=False).encode
+_encode = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
 _decode = json.JSONDecoder(
     object_pairs_hook=_object, parse_int=Number, parse_float=Number, parse_constant=_constant
 ).raw_decode

@@ -69,7 +69,7 @@ class Staging:
         for number, record in enumerate(records, 1):
             offset, next_end, next_total = record.part or (0, 0, 0)
             if first is None:
-                first, total = record._replace(rest=number if record.part else 0), next_total
+                first, total = record._replace(rest=number) if record.part else record, next_total
                 yield first
             else:
                 row = first.rest, number, record.value

@@ -197,7 +197,12 @@ def _note_doubts(line: int, cells: list[str], header: _Header, form: TableFormat
     if header.is_padded and _is_padded(cells):
         what = "spaces surround a cell, as in the header, and would be stored"
         form.doubts.add(line, what, "if they only align the columns, remove them")
-    if not form.escapes and any(looks_escaped(cell, header.delimiter) for cell in cells):
+    has_backslash = "\\" in "".join(cells)
+    if (
+        has_backslash
+        and not form.escapes
+        and any(looks_escaped(cell, header.delimiter) for cell in cells)
+    ):
         form.doubts.add(line, "a cell would keep its backslashes", ESCAPES_ADVICE)
     # Databases write such formats without quoting, so a cell may begin with a literal quote.
     may_be_unquoted = header.delimiter not in ",;" and not form.escapes
@@ -246,7 +251,7 @@ def table_rows(pieces: Iterator[str], form: TableFormat) -> Iterator[tuple[int, 
                 f"data, and quote cells that contain {header.delimiter!r} or a line break"
                 + (f"; {ESCAPES_ADVICE}" if may_be_escaped else ""),
             )
-        row = Row((name, cell) for name, cell in zip(columns, cells, strict=False))
+        row = Row(zip(columns, cells, strict=False))
         for name in unnamed:
             if row.get(name) == "":
                 del row[name]

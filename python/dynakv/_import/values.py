@@ -6,6 +6,7 @@ import json
 import math
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from itertools import chain, islice
 
 from dynakv import ConfigError, DynakvError, TooManySiblings, ValueTooLarge
 from dynakv._data.requests import reworded
@@ -14,7 +15,7 @@ from dynakv._import.targets import Targets
 from dynakv._import.text_input import line_title
 from dynakv._import.typed_json import ENTRIES_MAX
 
-__all__ = ["ValueChoice", "ValuesOf", "about", "joined"]
+__all__ = ["ValueChoice", "ValuesOf", "about", "joined", "located"]
 
 # Staging.values_of.
 ValuesOf = Callable[[Record], Iterable[bytes]]
@@ -29,20 +30,25 @@ def _end_ms(record: Record, now: float) -> float:
     return (now + ttl) * 1000 if ttl else at_ms or math.inf
 
 
+def located(error: DynakvError, record: Record) -> DynakvError:
+    """Return the error with the line and the key in its message."""
+    cause = error.message
+    if isinstance(error, TooManySiblings):
+        cause = (
+            "the file has more values for this key than the sibling limit allows; import it "
+            "with --overwrite and --repeated last or first"
+        )
+    line = f"{line_title(record.line)}, " if record.line else ""
+    return reworded(error, f"{line}key {record.title}: {cause}")
+
+
 @contextmanager
 def about(record: Record) -> Iterator[None]:
     """Name the line and the key in the errors of a block."""
     try:
         yield
     except DynakvError as error:
-        cause = error.message
-        if isinstance(error, TooManySiblings):
-            cause = (
-                "the file has more values for this key than the sibling limit allows; import it "
-                "with --overwrite and --repeated last or first"
-            )
-        line = f"{line_title(record.line)}, " if record.line else ""
-        raise reworded(error, f"{line}key {record.title}: {cause}") from None
+        raise located(error, record) from None
 
 
 def joined(record: Record, values_of: ValuesOf) -> Record:
@@ -71,9 +77,13 @@ class ValueChoice:
 
     def of(self, records: Iterable[Record]) -> list[Record]:
         """Return the distinct, unexpired values that a key is to have."""
+        records = iter(records)
+        first = list(islice(records, 2))
+        if len(first) == 1 and not first[0].expiry.at_ms:  # there is nothing to choose
+            return first
         values: dict[tuple[bytes, str, int, bytes], Record] = {}
         size, now = 0, self._wall_clock()
-        for record in records:
+        for record in chain(first, records):
             if values and self._repeated != "siblings":
                 self.dropped += 1
                 if self._repeated == "first":
