@@ -198,7 +198,7 @@ LIMITS = {
     "Security": [
         Limit("Users", count, _USERS, "kUserCountMax"),
         Limit("Grants of a user", count, _USERS, "kGrantCountMax"),
-        Limit("User name or password at login", size, "_admin/users.py", "LOGIN_BYTES_MAX"),
+        Limit("User name or password at login", size, "_common/arguments.py", "LOGIN_BYTES_MAX"),
         Limit("Node or user name in `dynakv certs`", size, _CERTIFICATES,
               "kCertifiedNameBytesMax"),
         Limit("Hosts in `dynakv certs node`", count, _CERTIFICATES, "kCertifiedHostCountMax"),

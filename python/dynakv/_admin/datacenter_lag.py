@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from dynakv._admin.local_quorums import datacenter_of
+from dynakv._common.names import datacenter_of
 
 if TYPE_CHECKING:
     from dynakv import NodeStatus

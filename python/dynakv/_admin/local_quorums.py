@@ -6,12 +6,8 @@ from collections import Counter
 
 from dynakv import _core
 from dynakv._admin.obstacles import listed
+from dynakv._common.names import datacenter_of
 from dynakv._core import Layout
-
-
-def datacenter_of(zone: str) -> str:
-    """Return the first part of a zone."""
-    return zone.partition("/")[0]
 
 
 def local_quorum_warning(layout: Layout) -> str:

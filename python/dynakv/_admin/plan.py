@@ -10,12 +10,13 @@ from dataclasses import dataclass
 from dynakv import _core
 from dynakv._admin.data_loss import DataLoss, data_loss
 from dynakv._admin.disk_use import DiskUse
-from dynakv._admin.local_quorums import datacenter_of, local_quorum_warning
+from dynakv._admin.local_quorums import local_quorum_warning
 from dynakv._admin.machines import Newcomer as Newcomer
 from dynakv._admin.machines import by_shards
 from dynakv._admin.obstacles import replicas_max
 from dynakv._common.arguments import bucket_name, check_number
 from dynakv._common.exceptions import ConfigError
+from dynakv._common.names import datacenter_of
 from dynakv._common.reading import counted
 from dynakv._core import Layout, Member
 from dynakv._server.shards import machine_of

@@ -10,13 +10,12 @@ from typing import Literal, NamedTuple, get_args
 from dynakv import _core
 from dynakv._admin.bucket_changes import Steps, newest_layout, propose
 from dynakv._common.arguments import utf8
-from dynakv._common.exceptions import ArgumentTypeError, ConfigError
+from dynakv._common.exceptions import ConfigError
 from dynakv._common.reading import readable
 from dynakv._core import Layout
 
 Right = Literal["read", "write", "script", "admin"]
 PASSWORD_BYTES = 20
-LOGIN_BYTES_MAX = 255
 
 
 class Grant(NamedTuple):
@@ -114,20 +113,6 @@ def change_user(
 
 def _with_grants(layout: Layout, name: bytes, grants: list[Grant]) -> Layout:
     return layout.with_user(name, [(each.right, utf8("a bucket", each.buckets)) for each in grants])
-
-
-def login_of(auth: tuple[str, str] | None) -> tuple[bytes, bytes]:
-    """Return the name and the password of a user; both are empty when there is none."""
-    if auth is None:
-        return b"", b""
-    if not isinstance(auth, tuple) or len(auth) != 2:
-        raise ArgumentTypeError("auth must be a tuple; use auth=(USER, PASSWORD)")
-    if isinstance(auth[1], str) and auth[1].encode(errors="ignore").decode() != auth[1]:
-        raise ConfigError("the password of auth cannot be encoded as UTF-8")
-    user, password = utf8("the user of auth", auth[0]), utf8("the password of auth", auth[1])
-    if not 0 < len(user) <= LOGIN_BYTES_MAX or not 0 < len(password) <= LOGIN_BYTES_MAX:
-        raise ConfigError("auth needs a name and a password of 1 to 255 bytes each")
-    return user, password
 
 
 def change_password(latest: Callable[[], Layout], user: str) -> Steps[str]:

@@ -7,9 +7,8 @@ from collections.abc import Sequence
 from types import TracebackType
 from typing import Any, Literal, Never, Self, TypeVar, Unpack, overload
 
+import dynakv
 from dynakv import _core
-from dynakv._admin.admin import Admin
-from dynakv._admin.bucket_changes import check_conflict, check_conflict_name
 from dynakv._client.opening import checked_terms, open_connection
 from dynakv._client.simulated import Connector, running_connector
 from dynakv._common.arguments import Seconds, bucket_name
@@ -57,8 +56,10 @@ def set_up_bucket(
         connection.stamped_keyspaces.update(keyspaces)
     if conflict is None:
         return
+    from dynakv._admin.bucket_changes import check_conflict, check_conflict_name
+
     check_conflict_name(conflict)
-    admin = Admin(connection)
+    admin = dynakv.Admin(connection)
     if not connection.native.has_layout:
         connection.native.expect_conflict(bucket._name, conflict)
     bucket._check_with_layout(
@@ -207,9 +208,9 @@ class Client(Bucket[bytes]):
                 return all_buckets(listed, native.layout())
 
     @property
-    def admin(self) -> Admin:
+    def admin(self) -> dynakv.Admin:
         """The administrative API."""
-        return Admin(self._connection)
+        return dynakv.Admin(self._connection)
 
     @property
     def layout(self) -> _core.Layout:

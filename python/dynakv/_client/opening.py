@@ -9,13 +9,12 @@ from functools import partial
 from typing import Any
 
 from dynakv import _core
-from dynakv._admin.local_quorums import datacenter_of
-from dynakv._admin.users import login_of
 from dynakv._client.contact_points import parse_contact_points, split_login
-from dynakv._common.arguments import Seconds, as_seconds, check_number, utf8
+from dynakv._common.arguments import Seconds, as_seconds, check_number, login_of, utf8
 from dynakv._common.exceptions import ArgumentTypeError, ConfigError
 from dynakv._common.lifecycle import fill_standard_streams
 from dynakv._common.log import log_events
+from dynakv._common.names import datacenter_of
 from dynakv._common.options import (
     DEFAULT_TIMEOUT,
     OptionArguments,

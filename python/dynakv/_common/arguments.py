@@ -23,6 +23,7 @@ KEY_BYTES_MAX = 4096
 VALUE_BYTES_MAX = 16 << 20
 NAME_BYTES_MAX = 255
 ADDRESS_BYTES_MAX = 300
+LOGIN_BYTES_MAX = 255
 
 
 def utf8(what: str, text: object, advice: str = "") -> bytes:
@@ -205,3 +206,17 @@ def check_number(name: str, value: object, low: int, high: int) -> None:
         raise ArgumentTypeError(f"{name} is {value!r}; use an int from {low} to {high}")
     if not low <= value <= high:
         raise ConfigError(f"{name} is {value}; use {low} to {high}")
+
+
+def login_of(auth: tuple[str, str] | None) -> tuple[bytes, bytes]:
+    """Return the name and the password of a user; both are empty when there is none."""
+    if auth is None:
+        return b"", b""
+    if not isinstance(auth, tuple) or len(auth) != 2:
+        raise ArgumentTypeError("auth must be a tuple; use auth=(USER, PASSWORD)")
+    if isinstance(auth[1], str) and auth[1].encode(errors="ignore").decode() != auth[1]:
+        raise ConfigError("the password of auth cannot be encoded as UTF-8")
+    user, password = utf8("the user of auth", auth[0]), utf8("the password of auth", auth[1])
+    if not 0 < len(user) <= LOGIN_BYTES_MAX or not 0 < len(password) <= LOGIN_BYTES_MAX:
+        raise ConfigError("auth needs a name and a password of 1 to 255 bytes each")
+    return user, password

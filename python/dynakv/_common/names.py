@@ -52,3 +52,8 @@ def name_from(raw: bytes) -> str:
 def name_bytes(name: str) -> bytes:
     """Return the bytes that a name stands for."""
     return name.raw if isinstance(name, EscapedName) else name.encode()
+
+
+def datacenter_of(zone: str) -> str:
+    """Return the first part of a zone."""
+    return zone.partition("/")[0]

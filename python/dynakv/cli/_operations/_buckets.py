@@ -17,6 +17,7 @@ from dynakv._common.escapes import printable
 from dynakv._common.names import name_bytes
 from dynakv._common.reading import by_name, counted
 from dynakv.cli._operations._recount import recount
+from dynakv.cli._requests._bucket_hints import stats_if_available
 from dynakv.cli._shared._connecting import connect
 from dynakv.cli._shared._errors import FAILED, reports_errors
 from dynakv.cli._shared._options import At, Json, Timeout
@@ -24,7 +25,7 @@ from dynakv.cli._shared._output import print_data, print_table, say
 from dynakv.cli._shared._progress import Progress
 from dynakv.cli._transfer._keep import copy
 
-__all__ = ["app", "stats_if_available"]
+__all__ = ["app"]
 
 app = typer.Typer(help="List, configure, copy, clear and drop buckets.", no_args_is_help=True)
 
@@ -106,16 +107,6 @@ def show(at: At = "127.0.0.1:7400", timeout: Timeout = 5.0, *, as_json: Json = F
     partial = [name for name, each in (stats or {}).items() if each.coverage < 1]
     if partial and not as_json:
         say("~ extrapolated: some owners are unreachable, recovering or counting", stderr=True)
-
-
-def stats_if_available(
-    client: dynakv.Client, bucket: str, timeout: float
-) -> dict[str, dynakv.BucketStats]:
-    """Return `Admin.bucket_stats` of one bucket, or nothing if the cluster cannot tell."""
-    try:
-        return client.admin.bucket_stats(bucket, timeout=timeout)
-    except dynakv.DynakvError:
-        return {}
 
 
 @app.command()

@@ -16,10 +16,11 @@ from dynakv._common.reading import by_name
 from dynakv.cli._machine._doctor import examine
 from dynakv.cli._operations._status import node_health
 from dynakv.cli._shared._connecting import certificate_in_use, connect
+from dynakv.cli._shared._console import console
 from dynakv.cli._shared._encodings import bytes_as_data, text_as_bytes
 from dynakv.cli._shared._errors import FAILED, reports_errors
 from dynakv.cli._shared._options import At, Json, Timeout
-from dynakv.cli._shared._output import console, print_data, print_table, say
+from dynakv.cli._shared._output import print_data, print_table, say
 
 __all__ = ["doctor", "ring", "where"]
 

@@ -22,9 +22,10 @@ from dynakv._common.escapes import printable
 from dynakv._common.reading import by_name, counted, readable_size
 from dynakv._server.status import state_in_words
 from dynakv.cli._shared._connecting import connect
+from dynakv.cli._shared._console import console, make_table
 from dynakv.cli._shared._errors import reports_errors
 from dynakv.cli._shared._options import At, Json, Timeout
-from dynakv.cli._shared._output import console, make_table, print_data, say
+from dynakv.cli._shared._output import print_data, say
 
 __all__ = ["node_health", "status"]
 

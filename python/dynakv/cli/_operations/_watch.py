@@ -16,10 +16,11 @@ import dynakv
 from dynakv._common.clock import monotonic
 from dynakv._common.reading import by_name, readable
 from dynakv.cli._shared._connecting import connect
+from dynakv.cli._shared._console import console, make_table
 from dynakv.cli._shared._encodings import bytes_as_data
 from dynakv.cli._shared._errors import reports_errors
 from dynakv.cli._shared._options import At, Json, Timeout
-from dynakv.cli._shared._output import console, make_table, say
+from dynakv.cli._shared._output import say
 
 __all__ = ["changes", "events", "rates", "top"]
 

@@ -7,13 +7,22 @@ from contextlib import suppress
 
 import dynakv
 from dynakv._common.escapes import printable
-from dynakv.cli._operations._buckets import stats_if_available
 from dynakv.cli._shared._output import say
 
-__all__ = ["hint_at_collections", "hint_at_empty_bucket"]
+__all__ = ["hint_at_collections", "hint_at_empty_bucket", "stats_if_available"]
 
 # A hint is not worth a long wait for a node that does not answer.
 _TIMEOUT_S = 0.5
+
+
+def stats_if_available(
+    client: dynakv.Client, bucket: str, timeout: float
+) -> dict[str, dynakv.BucketStats]:
+    """Return `Admin.bucket_stats` of one bucket, or nothing if the cluster cannot tell."""
+    try:
+        return client.admin.bucket_stats(bucket, timeout=timeout)
+    except dynakv.DynakvError:
+        return {}
 
 
 def hint_at_empty_bucket(client: dynakv.Client, bucket: str) -> None:

@@ -13,12 +13,12 @@ from typer.core import TyperGroup
 from dynakv._common.escapes import printable
 from dynakv.cli._shared._passwords import remember_passwords, without_passwords
 
-__all__ = ["RootGroup"]
+__all__ = ["RootGroup", "tidy"]
 
 _WRAPPED_LINE = re.compile(r"(?<=\S)\n(?=\S)")
 
 
-def _tidy(command: Any) -> None:
+def tidy(command: Any) -> None:
     """Let Rich wrap the help's paragraphs, and show no type after options that take no value."""
     get_params = command.get_params  # it adds --help, which is not among command.params
 
@@ -31,8 +31,6 @@ def _tidy(command: Any) -> None:
 
     command.get_params = params
     command.help = command.help and _WRAPPED_LINE.sub(" ", command.help)
-    for child in getattr(command, "commands", {}).values():
-        _tidy(child)
 
 
 @contextmanager
@@ -50,7 +48,7 @@ class RootGroup(TyperGroup):
     """The command ``dynakv`` itself."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        _tidy(self)
+        tidy(self)
         remember_passwords([*args, os.environ.get("DYNAKV_AT", "")])
         with _escaped_usage_errors():
             return super().parse_args(ctx, args)

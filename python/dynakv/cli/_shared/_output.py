@@ -15,20 +15,13 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-from rich.cells import cell_len
-from rich.console import Console
-from rich.text import Text
-
 from dynakv import (
     ConfigError,
 )
 from dynakv._common.escapes import json_text, printable, quoted
-from dynakv._common.tables import aligned
 
 __all__ = [
-    "console",
     "drop_output",
-    "make_table",
     "open_streams",
     "print_data",
     "print_fields",
@@ -37,8 +30,6 @@ __all__ = [
     "unheard_is_fine",
     "writes_utf8",
 ]
-
-_PIPE_COLUMNS = 160
 
 
 def open_streams() -> None:
@@ -84,23 +75,9 @@ def unheard_is_fine() -> Iterator[None]:
         drop_output()
 
 
-class _Console(Console):
-    """Escapes the control characters of every string that it prints."""
-
-    def render_str(self, text: str, **options: Any) -> Text:
-        return super().render_str(printable(text, keep="\n"), **options)
-
-
-def console(*, stderr: bool = False) -> Console:
-    """Return a console; in a pipe its lines are not cut to the width of a terminal."""
-    stream = sys.stderr if stderr else sys.stdout
-    columns = None if stream.isatty() else _PIPE_COLUMNS
-    return _Console(file=stream, width=columns, highlight=False, emoji=False, soft_wrap=True)
-
-
 def say(text: str, *, stderr: bool = False) -> None:
     """Print a line of prose."""
-    console(stderr=stderr).print(text, markup=False)
+    print(printable(text, keep="\n"), file=sys.stderr if stderr else sys.stdout, flush=True)
 
 
 def print_data(data: Any) -> None:
@@ -126,16 +103,8 @@ def print_fields(*fields: bytes, null: bool = False) -> None:
     sys.stdout.buffer.write(b"".join(field + b"\0" for field in fields))
 
 
-def make_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> Text:
-    """Return rows as a table; a column whose name begins with ``>`` is aligned to the right.
-
-    No cell is cut or folded to fit a terminal, so that keys and values can be copied.
-    """
-    cells = [[printable(cell) for cell in row] for row in rows]
-    header, *lines = aligned([printable(name) for name in columns], cells, cell_len)
-    return Text.assemble((header, "bold"), *(f"\n{line}" for line in lines))
-
-
 def print_table(columns: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
     """Print `make_table`."""
+    from dynakv.cli._shared._console import console, make_table
+
     console().print(make_table(columns, rows))

@@ -12,7 +12,8 @@ from rich import progress as bars
 
 from dynakv._common.clock import monotonic
 from dynakv._common.escapes import printable
-from dynakv.cli._shared._output import console, say
+from dynakv.cli._shared._console import console
+from dynakv.cli._shared._output import say
 
 __all__ = ["Progress"]
 
