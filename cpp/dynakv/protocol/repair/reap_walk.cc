@@ -90,6 +90,7 @@ std::size_t ReapWalk::advance(WallTime wall, const Visitor& visit) {
 void ReapWalk::finish(WallTime wall) {
   is_over_ = true;
   if (!candidates_.has_any(slot_)) uses_.slots.forget(slot_);
+  uses_.slots.note_quiet(slot_, candidates_.first_due(slot_));
   if (!is_scan_) return;
   if (std::cmp_less(examined_count_, uses_.options.listed_object_count) ||
       permanent_count_ * kScannedPerLookup > examined_count_) {

@@ -192,6 +192,12 @@ void Reaper::go_on(Now now, Outbox& out) {
   arm_in(now, std::max(pause_, rest), out);
 }
 
+std::optional<Slot> Reaper::next_to_walk(Now now, std::uint32_t from) const {
+  // An idle reaper looks everywhere, and so forgets the slots whose values have become permanent.
+  if (pause_ >= options_.pause_max) return slots_.next(from);
+  return slots_.next_due(from, std::max<std::int64_t>(now.wall.milliseconds, 0));
+}
+
 void Reaper::look(Now now) {
   if (pass_is_over_) return;
   if (next_slot_ == 0 && !walk_) {
@@ -212,7 +218,7 @@ void Reaper::look(Now now) {
   }
   std::size_t looked_at = 0;
   while (looked_at < reap_step_count(options_, can_reap) && may_find_more()) {
-    const auto slot = slots_.next(next_slot_);
+    const auto slot = walk_ ? slots_.next(next_slot_) : next_to_walk(now, next_slot_);
     if (!slot) {
       next_slot_ = 0;
       if (!looks_at_its_own_ || slots_.is_empty()) counts_.tombstones = pass_tombstones_;
@@ -240,12 +246,12 @@ void Reaper::look(Now now) {
 void Reaper::look_ahead(Now now) const {
   const std::size_t count = reap_step_count(options_, can_lead());
   std::vector<std::uint32_t> next;
-  auto slot = slots_.next(next_slot_);
+  auto slot = next_to_walk(now, next_slot_);
   for (std::size_t i = 0; slot && next.size() < kSlotsAheadMax && i < count; ++i) {
     if (is_in_pass(*slot) && !slots_.candidates().covers(*slot, now.wall.milliseconds)) {
       next.push_back(to_number(*slot));
     }
-    slot = slots_.next(to_number(*slot) + 1u);
+    slot = next_to_walk(now, to_number(*slot) + 1u);
   }
   if (next.empty()) return;
   read_ahead(store_, next, walk_ ? walk_->cursor() : Bytes(), {count, kReapAheadBytes});

@@ -148,6 +148,7 @@ class Reaper final : public Machine {
   /// Walks on over the slots with tombstones, and gathers those that this node leads rounds for.
   /// Does nothing when the pass is over.
   void look(Now now);
+  std::optional<Slot> next_to_walk(Now now, std::uint32_t from) const;
   /// Lets the store read what is looked at next.
   void look_ahead(Now now) const;
   bool is_in_pass(Slot slot) const {

@@ -91,6 +91,12 @@ std::vector<Bytes> ReapCandidates::due_at(Slot slot, std::int64_t time) const {
   return keys;
 }
 
+std::int64_t ReapCandidates::first_due(Slot slot) const {
+  const List& list = lists_.at(slot);
+  if (list.lacks_tombstones) return 0;
+  return list.by_time.empty() ? list.horizon : list.by_time.begin()->first;
+}
+
 bool ReapCandidates::has_any(Slot slot) const {
   const List& list = lists_.at(slot);
   return list.has_unlisted || !list.by_key.empty();

@@ -39,6 +39,8 @@ class ReapCandidates {
   bool lacks_tombstones(Slot slot) const { return lists_.at(slot).lacks_tombstones; }
   /// Some object is due at some time, whether it is listed or not.
   bool has_any(Slot slot) const;
+  /// No object of the slot is due earlier.
+  std::int64_t first_due(Slot slot) const;
 
  private:
   struct List {

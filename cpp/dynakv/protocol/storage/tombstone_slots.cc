@@ -1,5 +1,6 @@
 #include "dynakv/protocol/storage/tombstone_slots.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "dynakv/domain/layout/ring.h"
@@ -31,7 +32,7 @@ Status TombstoneSlots::load() {
     if (!number || *number >= kSlotCount) {
       return fail(ErrorCode::corruption, "the record of a slot with tombstones is malformed");
     }
-    slots_.insert(static_cast<std::uint16_t>(*number));
+    slots_.emplace(static_cast<std::uint16_t>(*number), 0);
   }
   return {};
 }
@@ -44,8 +45,11 @@ void TombstoneSlots::note(Slot slot, BytesView store_key, const ObjectOutline& o
                                            const ObjectOutline& object) {
   const bool has_only_deadline = traits_of(object.kind).has_entries && !object.has_data;
   const bool waits = object.has_lifetime && !has_only_deadline && !has_long_context(object);
-  candidates_.note(slot, store_key, waits ? object.first_expiry_ms : 0);
-  if (!slots_.insert(to_number(slot)).second) return;
+  const std::int64_t due = waits ? object.first_expiry_ms : 0;
+  candidates_.note(slot, store_key, due);
+  const auto [noted, is_new] = slots_.try_emplace(to_number(slot), due);
+  noted->second = std::min(noted->second, due);
+  if (!is_new) return;
   store_.put(Space::node_state, numbered_key(kTombstonePrefix, to_number(slot)), {});
 }
 
@@ -54,10 +58,19 @@ void TombstoneSlots::forget(Slot slot) {
   store_.erase(Space::node_state, numbered_key(kTombstonePrefix, to_number(slot)));
 }
 
+void TombstoneSlots::note_quiet(Slot slot, std::int64_t until) {
+  if (const auto at = slots_.find(to_number(slot)); at != slots_.end()) at->second = until;
+}
+
 std::optional<Slot> TombstoneSlots::next(std::uint32_t from) const {
+  return next_due(from, INT64_MAX);
+}
+
+std::optional<Slot> TombstoneSlots::next_due(std::uint32_t from, std::int64_t time) const {
   if (from >= kSlotCount) return std::nullopt;
-  const auto at = slots_.lower_bound(static_cast<std::uint16_t>(from));
-  return at == slots_.end() ? std::nullopt : std::optional(static_cast<Slot>(*at));
+  const auto at = std::find_if(slots_.lower_bound(static_cast<std::uint16_t>(from)), slots_.end(),
+                               [time](const auto& each) { return each.second <= time; });
+  return at == slots_.end() ? std::nullopt : std::optional(static_cast<Slot>(at->first));
 }
 
 }  // namespace dynakv

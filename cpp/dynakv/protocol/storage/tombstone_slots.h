@@ -8,8 +8,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
 
 #include "dynakv/base/result.h"
 #include "dynakv/base/types.h"
@@ -40,13 +40,18 @@ class TombstoneSlots {
   bool is_empty() const { return slots_.empty(); }
   /// The first noted slot from this number on.
   std::optional<Slot> next(std::uint32_t from) const;
+  /// The same among those in which some object may be due at this time; see ReapCandidates.
+  std::optional<Slot> next_due(std::uint32_t from, std::int64_t time) const;
+  /// A whole look at the slot has found nothing that is due before this time.
+  void note_quiet(Slot slot, std::int64_t until);
 
  private:
   void add(Slot slot, BytesView store_key, const ObjectOutline& object);
 
   Store& store_;
   const ReapOptions& options_;
-  std::set<std::uint16_t> slots_;
+  /// By noted slot: none of its objects is due earlier.
+  std::map<std::uint16_t, std::int64_t> slots_;
   ReapCandidates candidates_{options_.candidate_bytes};
 };
 

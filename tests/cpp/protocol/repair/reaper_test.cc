@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "tests/cpp/support/damaged_store.h"
 #include "tests/cpp/support/layout_changes.h"
 #include "tests/cpp/support/reaping.h"
 
@@ -319,6 +320,27 @@ TEST_F(ReaperTest, AValueWhoseLifetimeHasEndedLeavesNothingBehind) {
   cluster_.advance(seconds(4));
   EXPECT_TRUE(can_read("k", "v"));
   EXPECT_TRUE(testing::is_reaped(cluster_, "k"));
+}
+
+TEST_F(ReaperTest, ADeleteDoesNotScanTheSlotsOfValuesThatExpireLater) {
+  const auto store = std::make_shared<DamagedStore>(*cluster_.node(0).store);
+  cluster_.crash(0);
+  cluster_.node(0).store = store;
+  cluster_.start(0);
+  cluster_.connect(0);
+  cluster_.advance(seconds(5));
+  for (int i = 0; i < 200; ++i) {
+    WriteOperation put = CoreCluster::put_of(std::to_string(i), "v");
+    put.ttl = seconds(86'400);
+    cluster_.write(0, put);
+  }
+  const int before = store->scan_count;
+  for (int i = 0; i < 10; ++i) {
+    testing::remove(cluster_, 0, std::to_string(i));
+    for (int turn = 0; turn < 20; ++turn) cluster_.advance(milliseconds(100));
+  }
+  EXPECT_LT(store->scan_count - before, 50);
+  EXPECT_TRUE(testing::is_reaped(cluster_, "9"));
 }
 
 TEST_F(ReaperTest, I7AnExpiredValueGoesThoughOnlyOneOwnerHasDroppedIt) {
