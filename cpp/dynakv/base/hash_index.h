@@ -41,9 +41,13 @@ class HashIndex {
   }
 
   void insert(std::uint64_t hash, Item item) {
-    if (2 * (count_ + 1) > cells_.size()) grow();
+    if (2 * (count_ + 1) > cells_.size()) grow(2 * cells_.size());
     place({tag_of(hash), item});
     ++count_;
+  }
+
+  void reserve(std::size_t count) {
+    if (2 * count > cells_.size()) grow(std::bit_ceil(2 * count));
   }
 
   /// REQUIRES: it was inserted with this hash.
@@ -93,8 +97,8 @@ class HashIndex {
     cells_[search(cell.tag, [](const Item&) { return false; })] = cell;
   }
 
-  [[gnu::noinline]] void grow() {
-    const std::size_t count = std::max(kCellCountMin, 2 * cells_.size());
+  [[gnu::noinline]] void grow(std::size_t cell_count) {
+    const std::size_t count = std::max(kCellCountMin, cell_count);
     const std::vector<Cell> before = std::exchange(cells_, std::vector<Cell>(count));
     mask_ = count - 1;
     shift_ = 64 - std::countr_zero(count);

@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "dynakv/base/check.h"
+#include "dynakv/base/hash.h"
+#include "dynakv/base/hash_index.h"
 #include "dynakv/domain/canary.h"
 
 namespace dynakv {
@@ -96,13 +98,18 @@ std::map<BytesView, Cell> TypedEditor::cells() const {
 }
 
 std::size_t TypedEditor::size() const {
-  std::vector<BytesView> names;
-  names.reserve(data_count_);
+  HashIndex<const EntryRow*> distinct;
+  distinct.reserve(data_count_);
+  std::size_t count = 0;
   for (const EntryRow& row : table_.rows) {
-    if (row.is_live() && row.entry.type != DataType::none) names.push_back(row.entry.name);
+    if (!row.is_live() || row.entry.type == DataType::none) continue;
+    const std::uint64_t hash = hash64(row.entry.name);
+    const auto is_same = [&row](const EntryRow* it) { return it->entry.name == row.entry.name; };
+    if (distinct.find(hash, is_same) != nullptr) continue;
+    distinct.insert(hash, &row);
+    ++count;
   }
-  std::ranges::sort(names);
-  return static_cast<std::size_t>(std::unique(names.begin(), names.end()) - names.begin());
+  return count;
 }
 
 ShortList<std::size_t>& TypedEditor::rows_of(BytesView name) {
