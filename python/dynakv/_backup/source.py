@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain
 
-from dynakv._backup.format import Manifest, Record, Settings
+from dynakv._backup.format import Chunk, Manifest, Record, Settings
+from dynakv._backup.key_search import chunks_without
 from dynakv._backup.store import BackupStore
 from dynakv._backup.stored import OnProgress, StoredBackup, some_of
 from dynakv._common.exceptions import ConfigError, CorruptionError
@@ -80,8 +81,15 @@ def open_backup(
     if manifest is None:
         raise CorruptionError(f"the backup {where} cannot be read: {some_of(backup.problems)}")
     selection.check_buckets({*map(bucket_of, manifest.bucket_names), *manifest.settings.buckets})
-    chunks = backup.check(on_progress, wanted=selection.has_bucket)
-    missing = list(backup.problems) if backup.has_lost(selection.has_bucket) else []
+    listed = [chunk for chunk in manifest.chunks if selection.has_bucket(chunk.bucket)]
+    keys = selection.keys
+    needless = set() if keys is None else chunks_without(backup, manifest, listed, keys)
+
+    def is_wanted(chunk: Chunk) -> bool:
+        return selection.has_bucket(chunk.bucket) and chunk not in needless
+
+    chunks = backup.check(on_progress, wanted=is_wanted)
+    missing = list(backup.problems) if backup.has_lost(is_wanted) else []
     if backup.is_resumable:
         missing = [_unfinished(backup, manifest)]
     if missing and not partial:

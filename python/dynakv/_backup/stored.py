@@ -171,16 +171,16 @@ class StoredBackup:
         self,
         on_progress: OnProgress = no_progress,
         *,
-        wanted: Callable[[bytes], bool] = lambda _: True,
+        wanted: Callable[[Chunk], bool] = lambda _: True,
         decode: bool = False,
     ) -> list[Chunk]:
-        """Read the chunks of the wanted buckets; return the intact ones, and add to `problems`.
+        """Read the wanted chunks; return the intact ones, and add to `problems`.
 
         Without `decode`, only checksums are compared, which shows any change since the backup.
         """
         if self._final is None:
-            return [chunk for chunk in self._salvage(on_progress) if wanted(chunk.bucket)]
-        chunks = [chunk for chunk in self._final.chunks if wanted(chunk.bucket)]
+            return [chunk for chunk in self._salvage(on_progress) if wanted(chunk)]
+        chunks = [chunk for chunk in self._final.chunks if wanted(chunk)]
         done, total = 0, sum(chunk.keys for chunk in chunks)
         for chunk in chunks:
             on_progress("verifying", done, total)
@@ -200,10 +200,10 @@ class StoredBackup:
                 self._note_bad(chunk, error.message)
         return [chunk for chunk in chunks if chunk.file not in self._bad]
 
-    def has_lost(self, wanted: Callable[[bytes], bool]) -> bool:
-        """Return whether keys of the wanted buckets are known to be missing or unreadable."""
+    def has_lost(self, wanted: Callable[[Chunk], bool]) -> bool:
+        """Return whether wanted chunks are known to be missing or unreadable."""
         chunks = self._final.chunks if self._final else None
-        return chunks is None or any(c.file in self._bad and wanted(c.bucket) for c in chunks)
+        return chunks is None or any(c.file in self._bad and wanted(c) for c in chunks)
 
     def unbroken_chain(self, on_progress: OnProgress) -> tuple[list[Chunk], bytes]:
         """Return the intact chunks up to the first gap, and their last key."""

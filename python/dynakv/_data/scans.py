@@ -67,7 +67,11 @@ def _keyspace_steps(
     while True:
         question = name, scan.prefix, place, scan.page_size, options._r_number
         page = keyspace._connection.native.scan(
-            question, keyspace._time(options), next_tag(), precedes_gets=True
+            question,
+            keyspace._time(options),
+            next_tag(),
+            precedes_gets=not scan.only_siblings,
+            omits_plain=scan.only_siblings,
         )
         yield page
         keys, place = page.take_scan()

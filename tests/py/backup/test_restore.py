@@ -11,6 +11,7 @@ import dynakv
 import pytest
 from dynakv._backup.largest_values import put_largest
 from dynakv._backup.requests import Requests
+from dynakv._backup.stored import StoredBackup
 
 KINDS = pytest.mark.parametrize("conflict", ["siblings", "lww"])
 
@@ -263,3 +264,22 @@ def test_the_report_is_still_a_number(filled, tmp_path):
     report = filled.admin.restore([tmp_path], progress=seen.append)
     assert (f"{report}", json.dumps(report), report + 1, seen[-1]) == ("710", "710", 711, 710)
     assert vars(pickle.loads(pickle.dumps(report))) == vars(report)
+
+
+def test_a_restore_of_one_key_reads_few_chunks(new_cluster, tmp_path, monkeypatch):
+    _, kv = new_cluster()
+    kv.put_many({f"k{i}": b"%d" % i for i in range(6000)})
+    for name in range(12):
+        kv.collection(f"c{name}").put_many({str(i): b"item" for i in range(500)})
+    kv.admin.backup_to(tmp_path)
+    read, content = set(), StoredBackup._content
+    monkeypatch.setattr(
+        StoredBackup, "_content", lambda it, file: read.add(file) or content(it, file)
+    )
+    chunk_count = len(list(tmp_path.glob("*/chunks/*")))
+    _, target = new_cluster()
+    for key in [*(f"k{i}" for i in range(0, 6000, 400)), *(f"c{i}" for i in range(0, 12, 3))]:
+        read.clear()
+        report = target.admin.restore(tmp_path, buckets="default", keys=key)
+        assert report.restored == (1 if key.startswith("k") else 500)
+        assert len(read) < chunk_count / 2

@@ -351,11 +351,12 @@ SharedBatch reclaim_space(const SharedClient& client, const std::vector<std::str
 using Listed = std::tuple<py::bytes, py::bytes, py::bytes, std::uint32_t, std::int16_t>;
 
 SharedBatch scan(const SharedClient& client, const Listed& question, double timeout,
-                 std::uint64_t tag, bool precedes_gets) {
+                 std::uint64_t tag, bool precedes_gets, bool omits_plain) {
   const auto& [bucket, prefix, from, count_max, r] = question;
   ScanOperation operation;
   operation.question = {Bytes(view_of(bucket)), Bytes(view_of(prefix)), Bytes(view_of(from)),
                         count_max, precedes_gets};
+  operation.question.omits_plain = omits_plain;
   operation.options = options_from(timeout);
   operation.options.quorum = QuorumSize::from_number(r);
   std::vector<Operation> operations;
@@ -412,6 +413,12 @@ void bind_client(py::module_& module) {
         return py::bytes(place_behind({view_of(bucket), view_of(key)}));
       },
       py::arg("bucket"), py::arg("key"));
+  module.def(
+      "token_of",
+      [](const py::bytes& keyspace, const py::bytes& key) {
+        return to_number(KeyRef(view_of(keyspace), view_of(key)).token);
+      },
+      py::arg("keyspace"), py::arg("key"));
   module.attr("verdicts") = kVerdicts;
   bind_batch(module);
   py::class_<ClientHandle, SharedClient>(module, "Client", py::is_final())
@@ -445,7 +452,7 @@ void bind_client(py::module_& module) {
       .def("reclaim_space", &reclaim_space, py::arg("nodes"), py::arg("timeout"))
       .def("backup", &backup, py::arg("nodes"), py::arg("name"), py::arg("timeout"))
       .def("scan", &scan, py::arg("question"), py::arg("timeout"), py::arg("tag"), py::kw_only(),
-           py::arg("precedes_gets") = false)
+           py::arg("precedes_gets") = false, py::arg("omits_plain") = false)
       .def("change_layout", &change_layout, py::arg("layout"), py::arg("timeout"), py::arg("tag"))
       .def("drain", &ClientHandle::drain)
       .def("set_corked", &ClientHandle::set_corked, py::arg("is_corked"))

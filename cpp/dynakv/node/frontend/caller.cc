@@ -73,7 +73,7 @@ Task<KeyPage> Caller::list(ScanQuestion question, OperationOptions options) cons
   ScanOperation scan{std::move(question), options};
   Outcome outcome = co_await run(std::move(scan));
   auto& reply = reply_or_throw<ScanReply>(outcome);
-  KeyPage page{.next = std::move(reply.next)};
+  KeyPage page{.next = std::move(reply.next), .omitted_count = reply.omitted_count};
   for (ListedName& listed : reply.names) page.keys.push_back(std::move(listed.name));
   co_return page;
 }

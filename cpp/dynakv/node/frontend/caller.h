@@ -50,6 +50,8 @@ struct KeyPage {
   std::vector<Bytes> keys;
   /// For ScanQuestion::from; empty at the end of the bucket.
   Bytes next;
+  /// See ScanQuestion::omits_plain.
+  std::size_t omitted_count = 0;
 };
 
 class Caller {

@@ -30,7 +30,9 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   const QuorumSize r = r_of(request, route.bucket);
   const ReadRepair repair = repair_of(request, route.bucket);
   const auto required = r.resolve(route.bucket.n);
-  if (!required || *required <= 1) return false;
+  if (!required) return false;
+  const bool needs_one = *required <= 1;
+  if (needs_one && (repair == ReadRepair::off || route.owners.size() < 3)) return false;
   const bool is_usual = !r.is_by_datacenter() && repair != ReadRepair::blocking &&
                         route.others.empty() && route.datacenters.empty();
   const auto may_ask = [&](const NodeId& owner) {
@@ -45,7 +47,8 @@ bool DirectReads::try_start(Now now, PendingOperation& pending, Outbox& out) {
   Read& read = reads_[pending.attempt.request];
   read.operation = pending.operation;
   read.asked_at = now.steady;
-  read.required = static_cast<std::size_t>(*required);
+  read.required = needs_one ? 2 : static_cast<std::size_t>(*required);
+  if (needs_one) read.sufficient = selector_.choose(now, pending);
   read.repairs = repair != ReadRepair::off;
   read.question = std::move(request);
   if (!read.repairs) {
@@ -103,6 +106,7 @@ std::optional<DirectReads::Outcome> DirectReads::handle_answer(const NodeId& fro
     return std::nullopt;
   }
   const OperationId operation = read.operation;
+  if (counts && from == read.sufficient) read.required = 1;
   const bool is_in_reach = read.agreed.size() + read.awaited.size() >= read.required;
   if (differs || !is_in_reach) {
     reads_.erase(at);

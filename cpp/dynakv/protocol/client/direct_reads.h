@@ -7,7 +7,8 @@
 // Each owner answers for its own replica, with R = 1, under the same layout. R identical objects
 // are what a coordinator would have waited for. All N owners are asked, so a slow one delays
 // nothing. If a late answer differs, a coordinator reads the key again and repairs it. A read that
-// repairs nothing asks R owners, and the others only when it is overdue.
+// repairs nothing asks R owners, and the others only when it is overdue. With R = 1, the first
+// answer is not taken, because a client usually finds its own writes at their coordinator.
 #pragma once
 
 #include <cstddef>
@@ -45,6 +46,8 @@ class DirectReads {
     OperationId operation{};
     Instant asked_at;
     std::size_t required = 0;
+    /// With R = 1, the owner that would have coordinated. Its answer is enough.
+    NodeId sufficient;
     /// Whether an owner that differs is repaired.
     bool repairs = false;
     /// The request as a coordinator would receive it.

@@ -395,6 +395,7 @@ template <class Archive>
 void serialize(Archive& ar, ScanQuestion& v) {
   ar(bounded(v.bucket, kKeyspaceBytesMax), bounded(v.prefix, kKeyBytesMax),
      bounded(v.from, kPlaceBytesMax), v.count_max, v.precedes_gets);
+  if (has_version(ar, kPlainKeysSince)) ar(v.omits_plain);
   if (!has_version(ar, kIndexesSince)) return;
   ar(bounded(v.entries.index, kIndexNameBytesMax));
   if (v.entries.index.empty()) return;
@@ -412,6 +413,7 @@ void serialize(Archive& ar, ScanRequest& v) {
 template <class Archive>
 void serialize(Archive& ar, ScanReply& v) {
   ar(v.names, bounded(v.next, kPlaceBytesMax));
+  if (has_version(ar, kPlainKeysSince)) ar(v.omitted_count);
 }
 template <class Archive>
 void serialize(Archive& ar, ReplicaScan& v) {
@@ -420,6 +422,7 @@ void serialize(Archive& ar, ReplicaScan& v) {
 template <class Archive>
 void serialize(Archive& ar, ReplicaScanPage& v) {
   ar(v.names, bounded(v.next, kPlaceBytesMax), v.incomplete);
+  if (has_version(ar, kPlainKeysSince)) ar(v.marks);
 }
 template <class Archive>
 void serialize(Archive& ar, ItemRange& v) {

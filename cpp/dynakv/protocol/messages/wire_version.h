@@ -26,6 +26,8 @@ inline constexpr std::uint8_t kStampsSince = 14;
 inline constexpr std::uint8_t kFeedsSince = 14;
 /// Buckets may have indexes.
 inline constexpr std::uint8_t kIndexesSince = 14;
+/// A scan may omit the keys that have one value on all owners.
+inline constexpr std::uint8_t kPlainKeysSince = 14;
 /// A former owner asks for pages of objects.
 inline constexpr std::uint8_t kHeldObjectsSince = 14;
 

@@ -1,6 +1,8 @@
 #include "dynakv/protocol/repair/bucket_eraser.h"
 
 #include <algorithm>
+#include <functional>
+#include <set>
 
 #include "dynakv/protocol/strong/replica/applied_table.h"
 
@@ -44,12 +46,14 @@ Status BucketEraser::start(Now now, Outbox& out) {
 void BucketEraser::apply(Now now, const LayoutNews& news, Outbox& out) {
   if (news.cleared.empty()) return;
   SlotSet with_objects;
+  std::set<Bytes, std::less<>> not_empty;
   for (const Bytes& bucket : news.cleared) {
     const SlotSet slots = objects_.census().slots_of(bucket);
     with_objects |= slots;
+    if (slots.any()) not_empty.insert(bucket);
     store_.clear(bucket, news.view.version(), slots | hints_.slots_of(bucket));
   }
-  objects_.forget(news.cleared);
+  if (!not_empty.empty()) objects_.forget(not_empty);  // it goes through the caches
   rebuild_trees(with_objects);
   out.sync();
   erase_next(now, out);

@@ -25,8 +25,9 @@ void ScanChecker::schedule() {
   }
 }
 
-void ScanChecker::begin(int client, const Bytes& bucket, bool is_last) {
+void ScanChecker::begin(int client, const Bytes& bucket, bool is_last, bool omits_plain) {
   Scan scan{.client = client, .bucket = bucket, .begun = simulation_.now(), .is_last = is_last};
+  scan.omits_plain = omits_plain;
   for (const SimKey& key : is_last ? keys_of(bucket) : std::vector<SimKey>()) {
     const std::optional<Object> copy = oracle_.common_copy(key);
     if (copy && ObjectOutline(*copy).has_lifetime) scan.expiring.insert(key.name);
@@ -38,6 +39,7 @@ void ScanChecker::ask(Scan scan) {
   const OperationId id = simulation_.next_operation();
   ScanOperation page{{scan.bucket, {}, scan.from, kPageCount}, {}};
   page.question.precedes_gets = to_number(id) % 2 == 0;
+  page.question.omits_plain = scan.omits_plain;
   if (scan.is_last) page.options.timeout = kPageTime;
   const int client = scan.client;
   pending_.emplace(id, std::move(scan));
@@ -61,8 +63,9 @@ bool ScanChecker::take(const Reply& reply) {
     }
     scan.from = place;
   }
+  scan.omitted_count += page->omitted_count;
   if (page->next.empty()) {
-    check(scan);
+    scan.omits_plain ? check_omitted(scan) : check(scan);
   } else {
     scan.from = page->next;
     scan.refusals = 0;
@@ -116,6 +119,28 @@ void ScanChecker::check(const Scan& scan) {
   }
 }
 
+void ScanChecker::check_omitted(const Scan& scan) {
+  if (oracle_.has_lasting_damage()) return;
+  std::size_t least = 0;
+  std::size_t most = 0;
+  for (const SimKey& key : keys_of(scan.bucket)) {
+    if (scan.listed.contains(key.name)) continue;
+    const std::optional<Object> copy = oracle_.common_copy(key);
+    if (!copy || ObjectOutline(*copy).has_lifetime || scan.expiring.contains(key.name)) {
+      ++most;
+    } else if (ObjectOutline(*copy).has_lasting) {
+      ++least;
+      ++most;
+      if (copy->kind() == ObjectKind::siblings && copy->live_count() > 1) {
+        oracle_.report("scan", "a search for siblings omitted " + key.text());
+      }
+    }
+  }
+  if (scan.omitted_count < least || scan.omitted_count > most) {
+    oracle_.report("scan", "a scan of " + scan.bucket + " miscounted the keys that it omitted");
+  }
+}
+
 std::vector<SimKey> ScanChecker::keys_of(const Bytes& bucket) const {
   std::vector<SimKey> keys;
   for (int key = 0; key < plan_.key_count; ++key) {
@@ -130,8 +155,11 @@ void ScanChecker::check_end() {
   for (int key = 0; key < plan_.key_count; ++key) buckets.insert(key_of(plan_, key).bucket);
   int client = 0;
   for (const Bytes& bucket : buckets) {
-    begin(client++ % plan_.client_count, bucket, true);
-    simulation_.run_until([this] { return pending_.empty() && waiting_count_ == 0; }, kLastScanMax);
+    for (const bool omits_plain : {false, true}) {
+      begin(client++ % plan_.client_count, bucket, true, omits_plain);
+      simulation_.run_until([this] { return pending_.empty() && waiting_count_ == 0; },
+                            kLastScanMax);
+    }
   }
 }
 

@@ -37,14 +37,18 @@ class ScanChecker {
     std::set<Bytes> expiring;
     /// At the end of a run: it must show just what is there.
     bool is_last = false;
+    bool omits_plain = false;
+    std::size_t omitted_count = 0;
     int refusals = 0;
   };
 
-  void begin(int client, const Bytes& bucket, bool is_last);
+  void begin(int client, const Bytes& bucket, bool is_last, bool omits_plain = false);
   void ask(Scan scan);
   void take_refusal(Scan scan, const Error& error);
   void go_on(Scan scan, Duration pause);
   void check(const Scan& scan);
+  /// For a last scan with ScanQuestion::omits_plain.
+  void check_omitted(const Scan& scan);
   std::vector<SimKey> keys_of(const Bytes& bucket) const;
 
   const Plan& plan_;

@@ -203,16 +203,25 @@ Task<> randomkey(Call& call) {
 }
 
 Task<> dbsize(Call& call) {
-  const ScanFilter all{.count = kPageKeyCount};
+  const Database& database = call.database;
+  ScanQuestion question{.bucket = database.bucket(), .count_max = kPageKeyCount};
+  question.omits_plain = true;
   std::size_t count = 0;
-  std::uint64_t cursor = 0;
+  const Database::TakeKey confirm = [&count](BytesView, const Key& stored) {
+    count += stored.exists() ? 1 : 0;
+  };
   do {
-    const CursorPage page = co_await scan_from(call.database, cursor, all);
-    count += page.keys.size();
-    cursor = page.next;
-  } while (cursor != 0 && count <= kExactKeyCountMax);
+    KeyPage page = co_await database.caller().list(question, database.options());
+    const Pacer::Charge charge(call.pacer(), bytes_of_keys(page.keys));
+    count += page.omitted_count;
+    co_await database.read_each(page.keys, confirm);
+    co_await call.pacer().pace();
+    question.from = std::move(page.next);
+  } while (!question.from.empty() && count <= kExactKeyCountMax);
   // Tokens are uniform, so the cursor tells which share of the keys was counted.
-  const double share = static_cast<double>(cursor != 0 ? cursor : kCursorEnd) / kCursorEnd;
+  const std::uint64_t cursor =
+      question.from.empty() ? kCursorEnd : cursor_before(database.bucket(), question.from) + 1;
+  const double share = static_cast<double>(cursor) / kCursorEnd;
   call.reply.integer(std::llround(static_cast<double>(count) / share));
 }
 

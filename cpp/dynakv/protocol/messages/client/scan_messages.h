@@ -42,6 +42,8 @@ struct ScanReply {
   std::vector<ListedName> names;
   /// Where the next page begins; empty: nothing is left. A page without names need not be the last.
   Bytes next;
+  /// See ScanQuestion::omits_plain.
+  std::uint32_t omitted_count = 0;
 };
 
 /// Coordinator to an owner: what do you have of this, before the slot `slot_end`?
@@ -58,6 +60,8 @@ struct ReplicaScanPage {
   Bytes next;
   /// Of these slots, those in which the sender lacks something, so that its word does not count.
   std::vector<SlotRange> incomplete;
+  /// With `omits_plain`, a hash of each name's object; 0 unless it shows exactly one value.
+  std::vector<std::uint64_t> marks;
 };
 
 }  // namespace dynakv

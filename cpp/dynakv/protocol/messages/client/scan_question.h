@@ -24,6 +24,9 @@ struct ScanQuestion {
   /// If it names an index, the page lists these entries instead, in their order. `from` is then the
   /// entry before the page.
   IndexRange entries;
+  /// Keys with a single value on which the owners agree are only counted. A node of the previous
+  /// release lists them all the same.
+  bool omits_plain = false;
 
   bool is_query() const { return !entries.index.empty(); }
 };

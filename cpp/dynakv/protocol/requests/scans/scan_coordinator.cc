@@ -17,6 +17,16 @@ namespace {
 /// Where quorums count by datacenters, each slot takes a microsecond.
 constexpr std::uint32_t kSlotsByDatacenterMax = 1024;
 
+/// A key as the owners have listed it.
+struct ListedKey {
+  ListedKey(Bytes listed, std::uint64_t first_mark) : name(std::move(listed)), mark(first_mark) {}
+
+  Bytes name;
+  /// 0 unless all have given the same; see ReplicaScanPage::marks.
+  std::uint64_t mark;
+  ShortList<std::uint16_t> members;
+};
+
 }  // namespace
 
 MachineInputs ScanCoordinator::inputs() const {
@@ -270,20 +280,35 @@ ScanReply ScanCoordinator::make_reply(Flight& flight, Bytes end) const {
     reply.names.erase(std::unique(reply.names.begin(), reply.names.end()), reply.names.end());
   } else {
     const int n = view_.layout().properties_of(question.bucket).n;
-    std::map<Bytes, Bytes> keys;
+    std::map<Bytes, ListedKey> keys;
     for (Asked& asked : flight.asked) {
-      for (auto& [key] : asked.page.names) {
-        Bytes place = place_behind({question.bucket, key});
+      ReplicaScanPage& page = asked.page;
+      for (std::size_t i = 0; i < page.names.size(); ++i) {
+        Bytes place = place_behind({question.bucket, page.names[i].name});
         // A former owner misses deletes while it erases its replicas.
         const auto owners = view_.ring().owners(static_cast<Slot>(slot_of_place(place)), n);
-        if (std::ranges::find(owners, asked.member) == owners.end()) continue;
-        if (place <= end) keys.emplace(std::move(place), std::move(key));
+        if (place > end || std::ranges::find(owners, asked.member) == owners.end()) continue;
+        const std::uint64_t mark = i < page.marks.size() ? page.marks[i] : 0;
+        ListedKey& key =
+            keys.try_emplace(std::move(place), std::move(page.names[i].name), mark).first->second;
+        if (key.mark != mark) key.mark = 0;
+        key.members.push_back(asked.member);
       }
     }
+    std::size_t count = 0;
     for (auto& [place, key] : keys) {
-      if (reply.names.size() == question.count_max) break;
-      reply.names.push_back({std::move(key)});
-      if (reply.names.size() == question.count_max && keys.size() > question.count_max) end = place;
+      const auto has_listed = [&members = key.members](const Asked& asked) {
+        return std::ranges::find(members, asked.member) != members.end();
+      };
+      if (key.mark != 0 && flight.state_of(view_, identity_.id(), slot_of_place(place),
+                                           has_listed) == QuorumState::met) {
+        ++reply.omitted_count;
+      } else {
+        reply.names.push_back({std::move(key.name)});
+      }
+      if (++count < question.count_max) continue;
+      if (keys.size() > count) end = place;
+      break;
     }
     // An owner may have stopped at a key that the client has no right to read.
     end = place_within(question.bucket, end);

@@ -57,6 +57,7 @@ class WantedSlots {
     }
     return slot;
   }
+  bool is_counted(std::uint32_t slot) const { return !uncounted_[slot]; }
   /// The list of buckets needs nothing more of this one.
   void note_listed(BytesView bucket) { buckets_.erase(Bytes(bucket)); }
 
@@ -68,11 +69,36 @@ class WantedSlots {
   std::map<Bytes, std::vector<std::uint16_t>> buckets_;
 };
 
+/// Whether the objects of other buckets outweigh those of this one.
+bool is_outweighed(const BucketCensus& census, BytesView bucket) {
+  const auto own = census.buckets().find(bucket);
+  return own == census.buckets().end() || 2 * own->second.counts.bytes < census.total().bytes;
+}
+
 /// What a Lister works on.
 struct ScanTask {
+  ScanTask(const ReplicaScan& scan, const BucketCensus& census)
+      : request(scan),
+        wanted(census, scan.question),
+        is_among_others(is_outweighed(census, scan.question.bucket)) {}
+
   ReplicaScan request;
   WantedSlots wanted;
+  bool is_among_others;
 };
+
+/// See ReplicaScanPage::marks.
+std::uint64_t mark_of(BytesView encoded, WallTime wall) {
+  const auto outline = decode_outline(encoded);
+  if (!outline || outline->kind == ObjectKind::strong || outline->has_stubs ||
+      (outline->has_lifetime && outline->first_expiry_ms <= wall.milliseconds)) {
+    return 0;
+  }
+  const bool is_plain = outline->kind == ObjectKind::crdt
+                            ? outline->has_data && !outline->has_malformed_entry
+                            : outline->dots.size() == 1;
+  return is_plain ? digest_of_object(encoded).low | 1U : 0;
+}
 
 /// Collects names while a cursor advances through the store. The cursor never moves back, because
 /// records that were read ahead are returned only once.
@@ -87,7 +113,8 @@ class Lister {
         place_(question_.from),
         limit_(std::min<std::size_t>(question_.count_max, options.record_count),
                options.page_bytes),
-        steps_left_(options.step_count) {
+        steps_left_(options.step_count),
+        has_met_other_buckets_(task.is_among_others) {
     skip_unwanted();
   }
 
@@ -111,7 +138,7 @@ class Lister {
   /// A slot in which the last step found corruption that may belong to another bucket.
   std::optional<std::uint32_t> damaged_nearby() const { return damaged_nearby_; }
 
-  ReplicaScanPage take() { return {std::move(names_), std::move(place_), {}}; }
+  ReplicaScanPage take() { return {std::move(names_), std::move(place_), {}, std::move(marks_)}; }
 
  private:
   void skip_unwanted() {
@@ -141,7 +168,7 @@ class Lister {
     if (!has_met_other_buckets_) return list_across_slots();
     // Other buckets' objects may be large, so read them only to skip empty slots.
     place_ = begin_of_slot(slot + 1);
-    return has_keys || is_done() ? Status{} : list_across_slots();
+    return has_keys || wanted_.is_counted(slot) || is_done() ? Status{} : list_across_slots();
   }
 
   /// Reads the next records of any bucket. The batch grows until another bucket appears.
@@ -177,6 +204,7 @@ class Lister {
     const bool is_head = is_collection_head(shown->parts.bucket, shown->parts.key);
     if ((shown->is_shown || is_head) && shown->parts.key.starts_with(question_.prefix)) {
       names_.push_back({Bytes(shown->parts.key)});
+      if (question_.omits_plain) marks_.push_back(is_head ? 0 : mark_of(record.second, wall_));
       if (cache_ != nullptr && !is_head)
         cache_->note_scanned({question_.bucket, shown->parts.key}, record.second);
     }
@@ -251,8 +279,9 @@ class Lister {
   std::size_t steps_left_;
   /// How many records list_across_slots() asks for.
   std::size_t stride_ = 1;
-  bool has_met_other_buckets_ = false;
+  bool has_met_other_buckets_;
   std::vector<ListedName> names_;
+  std::vector<std::uint64_t> marks_;
 };
 
 bool has_slots(const ReplicaScan& request) {
@@ -278,7 +307,7 @@ Result<ReplicaScanPage> ScanReplica::make_page(Now now, const ReplicaScan& reque
   if (!has_slots(request)) {
     return fail(ErrorCode::invalid_argument, "invalid slot range for a scan");
   }
-  Lister lister(store_, {request, {objects_.census(), request.question}}, options_, now.wall);
+  Lister lister(store_, {request, objects_.census()}, options_, now.wall);
   if (request.question.precedes_gets) lister.cache_in(objects_);
   SlotSet incomplete;
   while (!lister.is_done()) {
@@ -321,7 +350,7 @@ std::optional<ReadAhead> ScanReplica::reads_of(Now now, const Message& message) 
   if (!has_slots(request) || request.question.bucket.size() > kKeyspaceBytesMax) {
     return std::nullopt;
   }
-  ScanTask task{request, {objects_.census(), request.question}};
+  ScanTask task{request, objects_.census()};
   return ReadAhead{[task = std::move(task), options = options_, now](Scanner& store) {
     Lister lister(store, task, options, now.wall);
     while (!lister.is_done()) {
