@@ -64,6 +64,9 @@ enum CommandFlag : std::uint32_t {
   kWatches = 1 << 23,
   /// Its reply holds those of the queued commands.
   kRunsQueued = 1 << 24,
+  /// In a `crdt` database, several of it that wait for one key may run as one operation. Its work
+  /// and its reply are small, and it fails only for its arguments or the key's type and size.
+  kJoins = 1 << 25,
 };
 
 /// What distinguishes the commands that share their code.

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <exception>
+#include <iterator>
 #include <utility>
 
 #include "dynakv/base/hash.h"
 #include "dynakv/node/canary.h"
 #include "dynakv/node/resp/arguments.h"
+#include "dynakv/node/resp/data/data_commands.h"
 #include "dynakv/node/resp/execution/strong_executor.h"
 
 namespace dynakv::resp {
@@ -17,6 +19,8 @@ constexpr std::size_t kTrackedKeyCountMax = 8;
 constexpr std::size_t kRunningBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kSequenceCommandsMax = 256;
 constexpr std::size_t kSequenceBytesMax = std::size_t{256} << 10;
+constexpr std::size_t kJoinedBytesMax = std::size_t{64} << 10;
+static_assert(kPipelineDepth <= kJoinedCountMax);
 constexpr std::size_t kInputPieceBytes = std::size_t{64} << 10;
 
 /// A web page can make a browser send a request to this port, with commands in its body.
@@ -93,7 +97,7 @@ void Pipeline::advance(Bytes& output, std::size_t room) {
   room_ = room;
   is_advancing_ = true;
   emit_replies(output);
-  while (resume_one() || start_one()) {
+  while (resume_one() || start_one() || start_waiting_one()) {
     emit_replies(output);
     if (!is_cancelled_ && session_.caller.service().is_slice_over()) {
       wake_();
@@ -175,7 +179,7 @@ bool Pipeline::start_one() {
     backlog_.pop_front();
     return true;
   }
-  if (must_wait(next_.front())) return false;
+  if (!has_room_for(next_.front())) return false;
   start_next();
   return true;
 }
@@ -198,26 +202,74 @@ bool Pipeline::parse_next() {
   job_bytes_ += job.bytes;
   job.command = is_command ? find_command(arguments.front()) : nullptr;
   if (job.command == nullptr || !job.command->accepts(arguments.size())) return true;
-  if (job.command->has(kBlocking) || job.command->has(kScript) || job.command->has(kWatches) ||
+  if (job.command->has(kBlocking) || job.command->has(kWatches) ||
       kind_of_database(session_.caller.service(), bucket_of_database(session_.database)) !=
           DatabaseKind::eventual) {
     return true;
   }
   const ArgumentViews keys = job.command->keys_in(views_of(arguments));
   if (keys.size() > kTrackedKeyCountMax) return true;
+  if (job.command->has(kScript) && !count_script(job)) return true;
   for (const BytesView key : keys) job.keys.push_back(hash64(key));
   return true;
 }
 
-bool Pipeline::must_wait(const Job& job) const {
-  if (job.keys.empty()) return !running_.empty();
-  if (running_key_count_ + job.keys.size() > kPipelineDepth) return true;
-  if (!running_.empty() && session_.caller.service().is_congested()) return true;
-  return std::ranges::any_of(running_, [&job](const Job& other) {
-    if (other.is_done || canary(FrontendCanary::pipeline_ignores_keys)) return false;
-    if (job.command->has(kRead) && other.command->has(kRead)) return false;
-    return std::ranges::find_first_of(job.keys, other.keys) != job.keys.end();
+bool Pipeline::count_script(Job& job) {
+  if (!job.command->has(kByDigest)) return true;
+  // An earlier command may be about to load it.
+  const Bytes* script = session_.server.scripts.find(lower_case(job.request.arguments[1]));
+  if (script == nullptr) return false;
+  job.bytes += script->size();
+  job_bytes_ += script->size();
+  return true;
+}
+
+bool Pipeline::has_room_for(const Job& job) const {
+  return running_.empty() ||
+         (!job.keys.empty() && running_key_count_ + job.keys.size() <= kPipelineDepth &&
+          !session_.caller.service().is_congested());
+}
+
+bool Pipeline::is_blocked(const Job& job) const {
+  if (canary(FrontendCanary::pipeline_ignores_keys)) return false;
+  for (const Job& other : running_) {
+    if (&other == &job) break;
+    if (other.is_done || (job.command->has(kRead) && other.command->has(kRead))) continue;
+    if (std::ranges::find_first_of(job.keys, other.keys) != job.keys.end()) return true;
+  }
+  return false;
+}
+
+bool Pipeline::start_waiting_one() {
+  if (waiting_count_ == 0 || (is_delayed() && !is_cancelled_)) return false;
+  const auto job = std::ranges::find_if(running_, [this](const Job& each) {
+    return each.is_waiting && (is_cancelled_ || (has_memory_for(each) && !is_blocked(each)));
   });
+  if (job == running_.end()) return false;
+  job->is_waiting = false;
+  --waiting_count_;
+  job->is_done = is_cancelled_;
+  if (is_cancelled_) return true;
+  gather_joined(job);
+  job->task = run(*job);
+  job->task.start();
+  return true;
+}
+
+void Pipeline::gather_joined(std::list<Job>::iterator first) {
+  if (!first->may_join || !first->command->has(kJoins)) return;
+  std::size_t bytes = first->bytes;
+  for (auto later = std::next(first); later != running_.end(); ++later) {
+    if (std::ranges::find(later->keys, first->keys.front()) == later->keys.end()) continue;
+    bytes += later->bytes;
+    if (later->command != first->command || bytes > kJoinedBytesMax ||
+        later->request.arguments[1] != first->request.arguments[1]) {
+      return;
+    }
+    later->is_waiting = false;
+    --waiting_count_;
+    first->joined.push_back(&*later);
+  }
 }
 
 void Pipeline::start_next() {
@@ -227,6 +279,9 @@ void Pipeline::start_next() {
   has_started_any_ = true;
   if (job.command != nullptr && job.command->uses_data()) session_.has_used_data = true;
   if (job.request.kind == RespRequest::Kind::command) {
+    job.is_waiting = !job.keys.empty() && is_blocked(job);
+    waiting_count_ += job.is_waiting ? 1 : 0;
+    if (job.is_waiting) return;
     if (job.keys.empty()) gather_sequence(job);
     job.task = run(job);
     return job.task.start();
@@ -256,10 +311,12 @@ void Pipeline::gather_sequence(Job& job) {
 Task<> Pipeline::run(Job& job) {
   try {
     const Execution execution{session_, job.pacer, job.reply};
-    if (job.sequence.empty()) {
-      co_await execute(execution, job.command, std::move(job.request.arguments));
-    } else {
+    bool has_run = false;
+    if (!job.joined.empty()) has_run = co_await run_joined(job);
+    if (!job.sequence.empty()) {
       co_await execute_sequence(execution, std::move(job.sequence));
+    } else if (!has_run) {
+      co_await execute(execution, job.command, std::move(job.request.arguments));
     }
   } catch (const ConnectionDropped&) {
     // A sequence holds only the complete replies to its earlier commands.
@@ -273,9 +330,32 @@ Task<> Pipeline::run(Job& job) {
     session_.is_closing = true;
     session_.server.context.problems.handle_connection_exception(session_.address, thrown.what());
   }
+  for (Job* other : std::exchange(job.joined, {})) {  // only after an exception
+    other->reply.bytes = job.reply.bytes;
+    other->is_done = true;
+  }
   job.is_done = true;
   count_reply(job);
   if (!is_advancing_) wake_();
+}
+
+Task<bool> Pipeline::run_joined(Job& job) {
+  std::vector<const Arguments*> each{&job.request.arguments};
+  for (const Job* other : job.joined) each.push_back(&other->request.arguments);
+  std::vector<Bytes> replies = co_await execute_joined(session_, job.pacer, *job.command, each);
+  const bool has_run = !replies.empty();
+  if (has_run) job.reply.bytes = std::move(replies.front());
+  for (std::size_t i = 0; i < job.joined.size(); ++i) {
+    Job& other = *job.joined[i];
+    if (has_run) other.reply.bytes = std::move(replies.at(i + 1));
+    count_reply(other);
+    other.is_done = has_run;
+    other.is_waiting = !has_run;
+    other.may_join = false;
+  }
+  waiting_count_ += has_run ? 0 : job.joined.size();
+  job.joined.clear();
+  co_return has_run;
 }
 
 }  // namespace dynakv::resp

@@ -1,12 +1,13 @@
 // One connection as a machine with bytes in and bytes out: it has no socket and reads no clock.
 //
 // Invariant 1: replies leave in the order of the commands. Invariant 2: a command starts only when
-// no earlier one that shares a key with it is running, unless both only read. A command that
-// blocks, runs a script, or has no keys or many, runs alone. So does a *sequence*: the consecutive
-// data commands for a strong database, which therefore take effect in order. Invariant 3: at most
-// kPipelineDepth keys are in flight. Invariant 4: while the output has no room, no command starts
-// or continues; while the commands hold large replies, only the first one does. Invariant 5: an
-// exception in a command ends the connection, and nothing else.
+// all earlier ones that share a key with it have ended, unless both only read; others may pass it
+// meanwhile. Small writes that have waited for one key start as one. A command that blocks, or has
+// no keys or many, runs alone. So does a *sequence*: the consecutive data commands for a strong
+// database, which therefore take effect in order. Invariant 3: at most kPipelineDepth keys are in
+// flight. Invariant 4: while the output has no room, no command starts or continues; while the
+// commands hold large replies, only the first one does. Invariant 5: an exception in a command ends
+// the connection, and nothing else.
 //
 // Threads: the node's.
 #pragma once
@@ -81,6 +82,11 @@ class Pipeline {
     std::size_t bytes = 0;
     /// Of the reply, when it was last counted in `reply_bytes_`.
     std::size_t reply_bytes = 0;
+    /// Later jobs that run as one with this.
+    std::vector<Job*> joined;
+    /// For a key that an earlier job uses.
+    bool is_waiting = false;
+    bool may_join = true;
     bool is_sequence = false;
     bool is_done = false;
     RespWriter reply;
@@ -90,12 +96,17 @@ class Pipeline {
 
   void discard_input();
   void emit_replies(Bytes& output);
-  /// Each of these two returns false if it had nothing to do.
+  /// Each of these three returns false if it had nothing to do.
   bool resume_one();
+  bool start_waiting_one();
   bool start_one();
   /// False if the parser needs more input.
   bool parse_next();
-  bool must_wait(const Job& job) const;
+  /// Whether a script may run beside other commands. If so, its size is added to the job's.
+  bool count_script(Job& job);
+  bool has_room_for(const Job& job) const;
+  /// Whether an earlier job that has not ended uses one of its keys.
+  bool is_blocked(const Job& job) const;
   bool has_memory_for(const Job& job) const;
   /// Whether the job may continue without a suspension.
   bool handle_pause(Job& job);
@@ -103,7 +114,11 @@ class Pipeline {
   void start_next();
   /// Moves the job's command, and those that have arrived behind it, into its sequence.
   void gather_sequence(Job& job);
+  /// Chooses the waiting jobs that start together with this one.
+  void gather_joined(std::list<Job>::iterator first);
   Task<> run(Job& job);
+  /// False if the job must run by itself after all.
+  Task<bool> run_joined(Job& job);
 
   Session session_;
   std::function<void()> wake_;
@@ -117,6 +132,7 @@ class Pipeline {
   std::size_t job_bytes_ = 0;
   std::size_t reply_bytes_ = 0;
   std::size_t running_key_count_ = 0;
+  std::size_t waiting_count_ = 0;
   std::size_t room_ = 0;
   bool has_ended_ = false;
   bool has_started_any_ = false;

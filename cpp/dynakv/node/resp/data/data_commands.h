@@ -24,6 +24,8 @@ namespace dynakv::resp {
 
 /// Of one blocking command.
 inline constexpr std::size_t kAwaitedKeyCountMax = 4096;
+/// Of the commands of one run_joined().
+inline constexpr std::size_t kJoinedCountMax = 64;
 
 /// One execution of a data command.
 struct DataCall {
@@ -100,6 +102,10 @@ void key_versions(DataCall& call);
 void export_key(DataCall& call);
 void import_key(DataCall& call);
 void delete_exported(DataCall& call);
+/// Runs several commands with the flag kJoins, or none if one fails. The arguments are the key, the
+/// commands' name, and for each the number of its further arguments, and those. The reply is an
+/// array of their replies as strings.
+void run_joined(DataCall& call);
 
 // string_commands.cc
 void get(DataCall& call);

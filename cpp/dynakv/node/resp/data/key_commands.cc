@@ -112,4 +112,24 @@ void persist(DataCall& call) {
   call.reply.integer(key.expires_at_ms() != 0 ? key.apply({StepKind::expire_at}) : 0);
 }
 
+void run_joined(DataCall& call) {
+  std::vector<Bytes> replies;
+  for (std::span<const BytesView> rest = call.from(3); !rest.empty();) {
+    const auto count = static_cast<std::size_t>(integer_argument(rest.front()));
+    if (count >= rest.size()) throw CommandError(kSyntaxError);
+    ArgumentViews arguments{call.arguments[2], call.arguments[1]};
+    const std::span<const BytesView> own = rest.subspan(1, count);
+    arguments.insert(arguments.end(), own.begin(), own.end());
+    rest = rest.subspan(1 + count);
+    const Command* command = find_operation(arguments);
+    if (command == nullptr || !command->has(kJoins) || replies.size() == kJoinedCountMax) {
+      throw CommandError(kSyntaxError);
+    }
+    RespWriter reply;
+    DataCall{*command, arguments, call.partition, reply, call.seed, call.context}.run();
+    replies.push_back(std::move(reply.bytes));
+  }
+  call.reply.bulks(replies);
+}
+
 }  // namespace dynakv::resp

@@ -251,6 +251,43 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
   session.server.slow_log.note(session, *command, arguments, took);
 }
 
+Task<std::vector<Bytes>> execute_joined(Session& session, Pacer& pacer, const Command& command,
+                                        std::span<const Arguments* const> each) {
+  const Arguments& first = *each.front();
+  std::vector<Bytes> counts;
+  counts.reserve(each.size());
+  ArgumentViews arguments{"dynakv.joined", first[1], command.name};
+  for (const Arguments* own : each) {
+    arguments.push_back(counts.emplace_back(std::to_string(own->size() - 2)));
+    arguments.insert(arguments.end(), own->begin() + 2, own->end());
+  }
+  Command joined = *find_operation(arguments);
+  joined.flags = command.flags;
+  const Database database(session.caller, session.database, pacer);
+  const Instant begun = session.caller.service().now().steady;
+  std::vector<Bytes> replies;
+  RespWriter reply;
+  try {
+    admit(session, &command, first);
+    require_rights(session.caller, database, command, first);
+    if (database.kind() != DatabaseKind::eventual) co_return replies;
+    DataExecutor executor(database, joined, arguments, reply);
+    co_await executor.run();
+    for (const BytesView own : bulks_in(reply.bytes)) replies.emplace_back(own);
+  } catch (const CommandError&) {
+    co_return replies;
+  } catch (const RequestFailed& failed) {
+    if (!failed.in_doubt) co_return replies;
+    reply.bytes.clear();
+    reply.error(error_text(failed, command.group));
+    replies.assign(each.size(), reply.bytes);
+  }
+  const Duration took = session.caller.service().now().steady - begun;
+  for (const Bytes& own : replies) session.server.stats.note_call(command, took, own);
+  session.server.slow_log.note(session, command, first, took, each.size() - 1);
+  co_return replies;
+}
+
 bool joins_sequence(const Session& session, const Command* command, std::size_t argument_count) {
   return command != nullptr && command->code.on_partition != nullptr && !command->has(kHandled) &&
          !command->has(kBlocking) && command->accepts(argument_count) && !session.batch &&

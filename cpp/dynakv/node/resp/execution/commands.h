@@ -25,6 +25,10 @@ Task<> execute(Execution execution, const Command* command, Arguments arguments)
 bool joins_sequence(const Session& session, const Command* command, std::size_t argument_count);
 /// The same as execute() for each in turn, but with as few operations as possible.
 Task<> execute_sequence(Execution execution, std::vector<QueuedCommand> commands);
+/// Runs equal commands with the flag kJoins on one key of a `crdt` database, and returns their
+/// replies. Returns none if nothing was applied; each must then be executed by itself.
+Task<std::vector<Bytes>> execute_joined(Session& session, Pacer& pacer, const Command& command,
+                                        std::span<const Arguments* const> each);
 /// Checks the caller's right, and attaches the script if it has one. Returns the text of the error
 /// reply, or nothing if the command can be sent.
 Task<std::string> prepare(Session& session, const Database& database, QueuedCommand& queued);
