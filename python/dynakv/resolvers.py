@@ -9,13 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from dataclasses import fields, is_dataclass
-from functools import lru_cache
 from typing import Any, NoReturn, TypeVar
 
 from dynakv._common.exceptions import ArgumentTypeError, SiblingsError
 from dynakv._values.by_field import ByField
 from dynakv._values.items import Items, items_codec, merge_items
-from dynakv._values.records import SCALARS, attribute_names, fields_of
+from dynakv._values.records import SCALARS, attribute_names, fields_of, per_class
 from dynakv._values.results import Resolver
 from dynakv._values.siblings import Sibling, write_order
 
@@ -108,10 +107,10 @@ def _fingerprint(item: object) -> int:
         return _fingerprint(fields_of(item)) if equality in ("pydantic.main", "msgspec") else 0
 
 
-@lru_cache(maxsize=1024)
+@per_class
 def _compared_fields(cls: type) -> Sequence[str] | None:
     """Return the fields that decide the equality of a dataclass or struct that has no hash."""
-    if issubclass(cls, (Hashable, Mapping, Set)):
+    if getattr(cls, "__hash__", None) or issubclass(cls, (Mapping, Set)):
         return None
     if is_dataclass(cls):
         return [each.name for each in fields(cls) if each.compare]

@@ -109,9 +109,10 @@ def _may_hold_sets(values: Sequence[Any]) -> bool:
     for kind in kinds:
         if issubclass(kind, _LEAVES):
             continue
-        alike = [each for each in values if type(each) is kind]
+        alike: list[Any] = [each for each in values if type(each) is kind]
         if kind in (list, tuple, dict):
-            parts = [list(chain.from_iterable(map(dict.values, alike) if kind is dict else alike))]
+            contents = [each.values() for each in alike] if kind is dict else alike
+            parts = [list(chain.from_iterable(contents))]
         elif (columns := columns_of(alike)) is not None:
             parts = list(columns.values())
         else:

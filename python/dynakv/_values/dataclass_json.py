@@ -82,7 +82,9 @@ def _converted(convert: Reader, items: Iterable[Any], step: str = "[{}]") -> lis
 def to_data(value: Any, order: Callable[[Any], Any] = sorted) -> Any:
     """Return a value as the types that `json` writes, with a dataclass's fields in that order."""
     kind = type(value)
-    if kind in _PLAIN or (kind is list and _PLAIN.issuperset(map(type, value))):
+    if kind in _PLAIN or (kind is float and math.isfinite(value)):
+        return value
+    if kind is list and _PLAIN.issuperset(map(type, value)):
         return value
     if (names := attribute_names(kind)) is not None and not isinstance(value, Enum):
         data = {}
@@ -130,6 +132,21 @@ def _checked(kinds: tuple[type, ...], data: Any) -> Any:
     return data
 
 
+class _Scalar:
+    """The reader of a type that JSON has. Records and lists check `kinds` without a call."""
+
+    def __init__(self, *kinds: type) -> None:
+        self.kinds = kinds
+
+    def __call__(self, data: Any) -> Any:
+        return _checked(self.kinds, data)
+
+
+def _kinds_of(read: Reader) -> frozenset[type]:
+    """Return the types of data that a reader takes as it is."""
+    return frozenset(read.kinds if isinstance(read, _Scalar) else ())
+
+
 def _parser(parse: Callable[[Any], object], name: str, *kinds: type) -> Reader:
     def read(data: Any) -> object:
         with suppress(ValueError, ArithmeticError):
@@ -146,6 +163,7 @@ class _Record:
 
     cls: type
     fields: dict[str, Reader] = dataclasses.field(default_factory=dict)
+    kinds: dict[str, frozenset[type]] = dataclasses.field(default_factory=dict)
     required: set[str] = dataclasses.field(default_factory=set)
     # The fields whose type is a `Literal`, which tell the classes of a union apart.
     tags: dict[str, list[Any]] = dataclasses.field(default_factory=dict)
@@ -153,15 +171,15 @@ class _Record:
     attributes: set[str] = dataclasses.field(default_factory=set)
 
     def __call__(self, data: Any) -> object:
-        values, fields = {}, self.fields
+        values, kinds = {}, self.kinds
         items = _checked((dict,), data).items()
         try:
             for name, each in items:
-                if name in fields:
-                    values[name] = fields[name](each)
+                if name in kinds:
+                    values[name] = each if type(each) in kinds[name] else self.fields[name](each)
         except _MismatchError as error:
             raise error.at(f".{name}") from None
-        if not self.required <= values.keys():
+        if len(values) < len(kinds) and not self.required <= values.keys():
             raise _MismatchError("it is missing").at(f".{min(self.required - values.keys())}")
         if not self.attributes:
             return self.cls(**values)
@@ -189,9 +207,9 @@ class Readers:
         if kind in (Any, object):
             return lambda data: data
         if kind in (str, int, bool, NoneType):
-            return partial(_checked, (kind,))
+            return _Scalar(kind)
         if kind is float:
-            return partial(_checked, (float, int))
+            return _Scalar(float, int)
         if kind in _FROM_TEXT:
             return _parser(_FROM_TEXT[kind], kind.__name__, str)
         if kind in (Final, Annotated) or _qualifier(hint):
@@ -240,10 +258,13 @@ class Readers:
         readers = [self.of(each) for each in hints if each is not ...]
         is_fixed = kind is tuple and hints[-1] is not ...
 
+        kinds = _kinds_of(readers[0]) if readers else frozenset()
+
         def read(data: Any) -> object:
             _checked((list,), data)
             if not is_fixed:
-                return kind(_converted(readers[0], data))
+                is_plain = kinds.issuperset(map(type, data))
+                return kind(data if is_plain else _converted(readers[0], data))
             if len(data) != len(readers):
                 raise _MismatchError(f"expected {len(readers)} items, found {len(data)}")
             return kind(_converted(lambda it: it[0](it[1]), zip(readers, data, strict=True)))
@@ -275,6 +296,7 @@ class Readers:
             record.required = listed | {name for name, it in marks.items() if it == "Required"}
         for name, hint in hints.items():
             record.fields[name] = self.of(hint)
+            record.kinds[name] = _kinds_of(record.fields[name])
             if get_origin(hint) is Literal:
                 record.tags[name] = to_data(get_args(hint))
         return record

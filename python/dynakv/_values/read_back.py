@@ -41,7 +41,7 @@ def first_difference(given: Any, read: Any) -> str | None:
         return _in_parts(_by_key(given.items()), _by_key(read.items()), "[{!r}]")
     if isinstance(given, Set) and isinstance(read, Set):
         return _in_parts(_by_key((it, it) for it in given), _by_key((it, it) for it in read), "")
-    has_equality = type(given).__eq__ is not object.__eq__
+    has_equality = any("__eq__" in vars(each) for each in type(given).__mro__[:-1])
     if type(given) is type(read) and not has_equality and (ours := _attributes(given)):
         return None if given is read else _in_parts(ours, _attributes(read), ".{}")
     return None if _are_equal(_comparable(given), _comparable(read)) else ""

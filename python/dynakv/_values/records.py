@@ -10,10 +10,12 @@ import dataclasses
 import functools
 import inspect
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from operator import attrgetter, itemgetter
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
+
+_T = TypeVar("_T")
 
 SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
 NO_DEFAULT: Any = dataclasses.MISSING
@@ -35,6 +37,11 @@ class Field(NamedTuple):
     default: Any
     # A put does not write it under its alias.
     is_unaliased: bool = False
+
+
+def per_class(function: Callable[[type], _T]) -> Callable[[type], _T]:
+    """Cache what a function finds out about a class."""
+    return functools.lru_cache(maxsize=1024)(function)
 
 
 def is_model(cls: type) -> bool:
@@ -76,7 +83,7 @@ def constant_default(default: Any, factory: object) -> Any:
     return next((it() for it in (list, dict, set, frozenset, tuple) if it is factory), default)
 
 
-@functools.lru_cache(maxsize=1024)
+@per_class
 def declared_fields(cls: type) -> tuple[Field, ...]:
     """Return the fields of a struct or a plain dataclass; nothing for any other class."""
     if is_struct(cls):
@@ -91,7 +98,7 @@ def declared_fields(cls: type) -> tuple[Field, ...]:
     return tuple(fields)
 
 
-@functools.lru_cache(maxsize=1024)
+@per_class
 def attribute_names(cls: type) -> tuple[str, ...] | None:
     """Return the fields of a struct or a dataclass; None for any other class."""
     if is_struct(cls):
@@ -101,7 +108,7 @@ def attribute_names(cls: type) -> tuple[str, ...] | None:
     return None
 
 
-@functools.lru_cache(maxsize=1024)
+@per_class
 def _model_names(cls: type) -> tuple[str, ...] | None:
     return tuple(cls.model_fields) if is_model(cls) else None  # type: ignore[attr-defined]
 
@@ -174,7 +181,7 @@ def _init_only_defaults(cls: type) -> list[Any]:
     return [each.default for name, each in parameters.items() if name in others]
 
 
-@functools.lru_cache(maxsize=1024)
+@per_class
 def excluded_fields(cls: type) -> frozenset[str]:
     """Return the fields that pydantic may be told not to store, or not to read."""
     fields = getattr(cls, "__pydantic_fields__", {})

@@ -246,6 +246,7 @@ def test_ring_tells_what_a_move_changes() -> None:
 
 
 def test_cluster_plan_moves_nothing_but_says_what_would(cli: Cli) -> None:
+    assert cli.run("put", "planned", "some bytes", "-w", "all").exit_code == 0
     data = cli.data("cluster", "plan", "--join", "new", "--capacity", "new=2")
     assert {move["to"] for move in data["moves"]} == {"new"}
     assert data["moved"] == data["least"] == sum(move["slots"] for move in data["moves"])

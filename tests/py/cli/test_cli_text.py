@@ -16,7 +16,7 @@ typer = pytest.importorskip("typer")
 
 from dynakv._common.escapes import quoted  # noqa: E402
 from dynakv.cli._operations import _watch  # noqa: E402
-from dynakv.cli._shared import _output  # noqa: E402
+from dynakv.cli._shared import _console  # noqa: E402
 
 HOSTILE = "\x1b]0;title\x07\x9b2J\u202e\r"
 ODD_KEYS = [
@@ -68,7 +68,7 @@ def test_no_command_prints_control_characters(run_cli, kv, key):
 
 
 def test_the_console_escapes_what_commands_print_directly(capsys):
-    _output.console().print(f":id: {HOSTILE}", markup=False)
+    _console.console().print(f":id: {HOSTILE}", markup=False)
     assert capsys.readouterr().out.startswith(r":id: \x1b]0;title\x07\xc2\x9b")
 
 
