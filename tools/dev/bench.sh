@@ -52,11 +52,11 @@ cmd_bench() {
   kept=build/bench/$(date -u +%Y-%m-%dT%H%M)-$(git rev-parse --short HEAD 2>/dev/null || echo none)
   mkdir -p build/bench
   case ${1-} in
-    python | ranges | data_types | peers | protocols | failover | client_failover | strong | \
+    python | features | peers | protocols | failover | client_failover | strong | \
       large_data | neighbours | feeds)
       cmd_setup
       install_release_package >&2
-      [[ $1 =~ ^(large_data|ranges|data_types|neighbours)$ ]] || install_peers "$1" >&2
+      [[ $1 =~ ^(large_data|features|neighbours)$ ]] || install_peers "$1" >&2
       PATH=$PWD/build/bench/servers/bin:$PATH PYTHONPATH=$PWD/build/bench/site \
         "$PYTHON" "cpp/bench/$1.py" "${@:2}" | tee "$kept.$1.txt"
       ;;
