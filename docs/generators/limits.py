@@ -364,7 +364,7 @@ INTERNAL = frozenset(
     kStoredKeyBytesMax kElementNameBytesMax kFinishedRangesMax kPackedBytesMax kPackedRecordsMax
     kReadOnlyReplyBytesMax kReadAheadBytesMax kDirectReadBytesMax kHiddenPeriodsMax
     kMarkedContextSizeMax kDeleteRoundsMax kModestyMax kCatchUpTimeMax kFeedRecordBytesMax
-    kEntryBytesMax kFieldsAtOnceMax kScheduleWaitMax
+    kEntryBytesMax kFieldsAtOnceMax kJoinedCountMax kScheduleWaitMax
     """.split()  # noqa: SIM905
 )
 

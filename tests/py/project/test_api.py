@@ -23,7 +23,7 @@ ROOT = Path(__file__).resolve().parents[3]
 def test_all_names_exactly_what_is_visible() -> None:
     visible = {
         name
-        for name, value in vars(dynakv).items()
+        for name, value in inspect.getmembers(dynakv)
         if not name.startswith("_") and not (inspect.ismodule(value) and name != "resolvers")
     }
     assert visible | {"__version__"} == set(dynakv.__all__)
