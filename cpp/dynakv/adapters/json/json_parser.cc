@@ -1,7 +1,14 @@
 #include "dynakv/adapters/json/json_parser.h"
 
+// RapidJSON 1.1 adds to a null pointer to find that its stack is empty, and never uses the sum.
+#ifdef __clang__
+#pragma clang attribute push(__attribute__((no_sanitize("pointer-overflow"))), apply_to = function)
+#endif
 #include <rapidjson/memorystream.h>
 #include <rapidjson/reader.h>
+#ifdef __clang__
+#pragma clang attribute pop
+#endif
 
 #include <algorithm>
 #include <cstddef>
