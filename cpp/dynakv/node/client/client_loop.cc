@@ -8,6 +8,7 @@
 #include "dynakv/adapters/system/system_clock.h"
 #include "dynakv/base/prefetch.h"
 #include "dynakv/node/net/reported_settings.h"
+#include "dynakv/node/support/process_rings.h"
 #include "dynakv/protocol/client/gather_gets.h"
 #include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/client/write_request.h"
@@ -48,7 +49,7 @@ std::optional<UnsentAnswer> answer_to_oversized_value(const Body& body) {
 ClientLoop::ClientLoop(std::vector<std::string> contact_points, const ClientOptions& options,
                        Random random, ClientDoor door)
     : contact_points_(std::move(contact_points)),
-      session_(options, random.stream("session")),
+      session_(options, random.stream("session"), process_ring),
       id_(session_.id()),
       has_login_(!door.login.user.empty()),
       tls_(std::move(door.tls)),

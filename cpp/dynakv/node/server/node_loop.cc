@@ -14,6 +14,7 @@
 #include "dynakv/node/net/reported_settings.h"
 #include "dynakv/node/observe/activity_report.h"
 #include "dynakv/node/resp/execution/interpreter.h"
+#include "dynakv/node/support/process_rings.h"
 #include "dynakv/protocol/messages/admin/status_messages.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
 #include "dynakv/protocol/messages/replication/peer_call_messages.h"
@@ -63,7 +64,7 @@ NodeLoop::NodeLoop(const NodeOptions& options, std::shared_ptr<DurableStore> sto
       observer_(options_, links_, log_, random),
       backups_(*store_, options_, [this] { reactor_.wake(); }) {
   if (serves_data_ || !options_.http.empty()) {
-    service_ = std::make_unique<DataService>(options_, random.stream("data service"));
+    service_ = std::make_unique<DataService>(options_, random.stream("data service"), process_ring);
     observer_.follow(*service_);
     service_->set_slice([this] { return is_slice_over(); });
     service_->peers().connect({[this] { return callable_peers(); },
@@ -111,6 +112,7 @@ Status NodeLoop::start_core(const StartEvidence& evidence, Random random) {
   interpreter_ = resp::make_interpreter(options_.script_timeout);
   core_options.interpreter = interpreter_.get();
   core_options.parse_json = parse_json;
+  core_options.ring_source = process_ring;
   core_options.protocol = options_.protocol;
   core_options.protocol.summaries.is_on &= store_->is_on_disk();
   core_options.effects_wait_for_sync = options_.durability == Durability::group;
