@@ -221,6 +221,7 @@ void ScanCoordinator::handle_timer(Now now, TimerId, Outbox& out) {
 }
 
 std::optional<Bytes> ScanCoordinator::end_of_page(Flight& flight, bool has_waited) const {
+  flight.listed_end = std::max(flight.listed_end, flight.surely_listed_end(view_));
   for (; flight.listed_end < flight.slot_end; ++flight.listed_end) {
     const std::uint32_t slot = flight.listed_end;
     const QuorumState whole = flight.state_of(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "dynakv/base/check.h"
 #include "dynakv/domain/object/merkle_tree.h"
 
 namespace dynakv {
@@ -51,6 +52,23 @@ QuorumState ScanFlight::state_of(const ClusterView& view, const NodeId& self, st
   const int required = size.count_of(bucket.n);
   if (listed >= required) return QuorumState::met;
   return listed + pending >= required ? QuorumState::waiting : QuorumState::failed;
+}
+
+std::uint32_t ScanFlight::surely_listed_end(const ClusterView& view) const {
+  const QuorumSize size = quorum(view.layout());
+  if (size.is_by_datacenter() && view.ring().has_datacenters()) return 0;
+  const int n = view.layout().properties_of(question.bucket).n;
+  // All slots have equally many owners, and this many of them may lag.
+  const auto spare = std::ssize(view.ring().owners(Slot{}, n)) - size.count_of(n);
+  if (spare < 0) return 0;
+  std::vector<std::uint32_t> ends;
+  ends.reserve(asked.size());
+  for (const Asked& each : asked) {
+    ends.push_back(each.answer == Answer::listed && !each.incomplete ? each.slot : 0);
+  }
+  DYNAKV_CHECK(spare < std::ssize(ends));
+  std::ranges::nth_element(ends, ends.begin() + spare);
+  return std::min(*(ends.begin() + spare), slot_end);
 }
 
 }  // namespace dynakv

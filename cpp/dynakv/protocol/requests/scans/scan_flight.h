@@ -39,6 +39,8 @@ struct ScanFlight : TrackedRequest {
   /// How the owners of the slot stand that `has_listed`, as `self` counts them.
   QuorumState state_of(const ClusterView& view, const NodeId& self, std::uint32_t slot,
                        const HasListed& has_listed) const;
+  /// A quorum has listed each slot before this one, whichever of the asked members own it.
+  std::uint32_t surely_listed_end(const ClusterView& view) const;
 
   ScanQuestion question;
   /// Where the page ends at the latest.
