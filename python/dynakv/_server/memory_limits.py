@@ -39,6 +39,12 @@ def cgroup_limit(process: Path = Path("/proc/self")) -> int | None:
     return min((limit for limit in limits if limit < 1 << 62), default=None)
 
 
+def memory_allowed(memory: int | str | None) -> int:
+    """Return the bytes that a process with this budget, or without one, must stay within."""
+    budget = _DEFAULT_BYTES + IN_FLIGHT_BYTES if memory is None else parse_memory(memory)
+    return min(budget, cgroup_limit() or budget)
+
+
 def memory_warning(
     memory: int | str | None,
     shards: int = 1,

@@ -28,7 +28,7 @@ from dynakv._common.exceptions import (
 from dynakv._common.lifecycle import fill_standard_streams
 from dynakv._core import Member
 from dynakv._server.config import NodeConfig
-from dynakv._server.server import is_readable
+from dynakv._system.descriptors import is_readable
 
 START_TIMEOUT = 60.0
 PAUSE_TIMEOUT = 10.0

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import json
 import os
-import select
 import signal
 from collections.abc import Iterator
 from contextlib import suppress
@@ -19,18 +18,12 @@ from typing import Any
 
 from dynakv._common.exceptions import ClosedError, ConfigError, DynakvError
 from dynakv._core import Member
-from dynakv._server.allocator import release_large_blocks
+from dynakv._server.allocator import manage_large_blocks
 from dynakv._server.config import NodeConfig
 from dynakv._server.node import Node, rejoin_former_cluster
+from dynakv._system.descriptors import is_readable
 
 PARENT_CHECK_S = 1.0
-
-
-def is_readable(descriptor: int, timeout: float) -> bool:
-    """Wait for input or its end; unlike ``select()`` it takes descriptors from 1024 on."""
-    poll = select.poll()
-    poll.register(descriptor, select.POLLIN)
-    return bool(poll.poll(max(0.0, timeout) * 1000))
 
 
 def _lines() -> Iterator[bytes]:
@@ -77,14 +70,15 @@ def main(answers: int) -> int:
     """Serve until standard input ends; 1 when the node could not start."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent decides
     os.umask(os.umask(0o077) & 0o077)  # the node can always use the files that it makes
-    release_large_blocks()
     lines = _lines()
     first = next(filter(None, lines), None)
     if first is None:
         return 0
     try:
         begin = json.loads(first)
-        node = Node(NodeConfig.from_fields(begin["config"]))
+        config = NodeConfig.from_fields(begin["config"])
+        manage_large_blocks(config.memory)
+        node = Node(config)
         node._set_link_faults([tuple(row) for row in begin["link_faults"]])
         node.start()
     except DynakvError as error:

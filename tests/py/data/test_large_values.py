@@ -163,7 +163,7 @@ def test_a_replica_that_missed_large_values_gets_them(loss):
 
 
 @pytest.mark.thorough
-def test_a_node_returns_the_memory_of_large_values_that_were_deleted():
+def test_a_node_returns_the_memory_of_large_values_that_were_deleted(wait_until):
     def resident():
         status = Path(f"/proc/{cluster.nodes[0].pid}/status").read_text()
         return int(status.partition("VmRSS:")[2].split()[0]) << 10
@@ -174,7 +174,7 @@ def test_a_node_returns_the_memory_of_large_values_that_were_deleted():
             kv.put(f"k{number}", VALUE)
         for number in range(23):
             kv.delete(f"k{number}")
-        assert resident() < before + 8 * LIMIT
+        wait_until(lambda: resident() < before + 8 * LIMIT, what="the memory is returned")
 
 
 @pytest.mark.extended

@@ -209,3 +209,11 @@ def test_nodes_stay_within_the_budget_under_overload_and_during_a_recovery(machi
     machines.wait_until_whole("a")
     peaks.append(flood(MIB, 10))
     assert max(peaks) <= 512
+
+
+@pytest.mark.parametrize(
+    ("memory", "limit", "mib"), [(None, None, 1024), ("2GiB", None, 2048), ("2GiB", 600 * MIB, 600)]
+)
+def test_the_allocator_is_bound_by_the_budget_and_the_cgroup(monkeypatch, memory, limit, mib):
+    monkeypatch.setattr(memory_limits, "cgroup_limit", lambda: limit)
+    assert memory_limits.memory_allowed(memory) == mib * MIB

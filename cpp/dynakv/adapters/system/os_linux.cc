@@ -1,3 +1,4 @@
+#include <malloc.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
@@ -52,6 +53,9 @@ void skip_static_destructors() {
 
 void advise_huge_pages(void* block, std::size_t size) {
   constexpr std::size_t kPageBytes = 2U << 20;
+  // The advice would stay with the memory of a heap. Only a block with its own mapping ends on a
+  // page.
+  if ((reinterpret_cast<std::uintptr_t>(block) + ::malloc_usable_size(block)) % 4096 != 0) return;
   if (std::align(kPageBytes, kPageBytes, block, size) == nullptr) return;
   (void)::madvise(block, size - size % kPageBytes, MADV_HUGEPAGE);
 }

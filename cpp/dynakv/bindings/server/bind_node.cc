@@ -17,7 +17,7 @@
 #include "dynakv/bindings/common/results.h"
 #include "dynakv/bindings/server/bind_node_options.h"
 #include "dynakv/node/server/node.h"
-#include "dynakv/node/support/huge_pages.h"
+#include "dynakv/node/support/huge_blocks.h"
 
 namespace dynakv {
 namespace {
@@ -121,7 +121,7 @@ py::object failure_of(const NodeHandle& handle) {
 
 void bind_node(py::module_& module) {
   bind_node_options(module);
-  module.def("use_huge_pages", &use_huge_pages);
+  module.def("watch_huge_blocks", &watch_huge_blocks);
   py::class_<NodeHandle, SharedNode>(module, "Node", py::is_final())
       .def_static("start", &start, py::arg("options"))
       .def_property_readonly("id", [](const NodeHandle& h) { return to_string(h.node->id()); })

@@ -12,7 +12,7 @@ import typer
 
 import dynakv
 from dynakv._common.build import require_disks
-from dynakv._server.allocator import release_large_blocks
+from dynakv._server.allocator import manage_large_blocks
 from dynakv._server.formation import form_cluster, join_other_shards
 from dynakv._server.memory_limits import check_machine_has, memory_warning
 from dynakv._server.node import rejoin_former_cluster
@@ -323,7 +323,7 @@ def serve(
     explicit = explicit_settings(config, given)
     configs = [settings] if settings.shards is None else settings.for_shards()
     _check_memory(settings)
-    release_large_blocks()
+    manage_large_blocks(settings.memory)
     with told_to_stop() as stop, ExitStack() as running:
         nodes = [running.enter_context(dynakv.Node(configs[0]))]
         for each in configs[1:]:
