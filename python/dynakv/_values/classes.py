@@ -217,8 +217,9 @@ def for_update(codec: Codec[V], siblings: Sequence[Sibling[V]], old: object) -> 
     if len(siblings) > 1:
         siblings = [functions.as_stored(each) for each in siblings]
         siblings = [each for each in siblings if each._value is old] or siblings
-    if len(siblings) == 1 and functions.would_write(siblings[0]):
-        return dataclasses.replace(codec, encode=functions.encode)
+    if len(siblings) == 1:
+        form = functions.foreign_form(siblings[0].raw, lambda: siblings[0].value)
+        return _over(codec, [form]) if form else dataclasses.replace(codec, encode=functions.encode)
     newest_first = sorted(siblings, key=write_order, reverse=True)
     return _over(codec, [form for form in map(stored_form, newest_first) if form is not None])
 
@@ -235,7 +236,8 @@ def stored_form(sibling: Sibling[Any]) -> stored.Stored | None:
     """Return how a sibling's value relates to its JSON, if a class's codec can read it."""
     if functions := _functions_of(sibling._codec):
         with suppress(ValueError, *_MISFITS):  # a resolver may have chosen another sibling
-            return stored.read(functions.kind.converter, sibling.value, sibling.raw)
+            converter, value = functions.kind.converter, sibling.value
+            return stored.read(converter, value, sibling.raw, converter.dump(value))
     return None
 
 
@@ -310,13 +312,15 @@ class _ClassJson:
             kind.warn_of_aliases()
         return raw
 
-    def foreign_form(self, raw: bytes) -> stored.Stored | None:
+    def foreign_form(
+        self, raw: bytes, decoded: Callable[[], object] | None = None
+    ) -> stored.Stored | None:
         """Return the tree of stored JSON, unless a put would write just that or cannot read it."""
         converter = self.kind.converter
         with suppress(ValueError, *_MISFITS):
-            value = converter.load(raw)
-            if converter.dump(value) != raw:
-                return stored.read(converter, value, raw)
+            value = decoded() if decoded else converter.load(raw)
+            if (written := converter.dump(value)) != raw:
+                return stored.read(converter, value, raw, written)
         return None
 
     def as_stored(self, sibling: Sibling[Any]) -> Sibling[Any]:
@@ -327,13 +331,6 @@ class _ClassJson:
             if converter.dump(sibling.value) == converter.dump(fresh.value):
                 return sibling
         return fresh
-
-    def would_write(self, sibling: Sibling[Any]) -> bool:
-        """Whether a put of the sibling's value would store exactly the sibling's bytes."""
-        try:
-            return self.kind.converter.dump(sibling.value) == sibling.raw
-        except (ValueError, *_MISFITS):
-            return False
 
     def _dump(self, dump: Callable[[Any], bytes], value: object) -> bytes:
         if self.kind.exact_class not in (None, type(value)):

@@ -11,12 +11,13 @@ import dataclasses
 import json
 import math
 from collections import abc
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from datetime import date, datetime, time
 from decimal import Decimal
 from enum import Enum
 from functools import partial
+from itertools import chain, repeat
 from operator import itemgetter
 from types import NoneType, UnionType
 from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin, get_type_hints
@@ -25,7 +26,7 @@ from uuid import UUID
 from dynakv._common.exceptions import ArgumentTypeError
 from dynakv._values.codecs import json_member
 from dynakv._values.converter import Converter
-from dynakv._values.records import attribute_names, is_typed_dict
+from dynakv._values.records import COLUMN_LENGTH_MIN, attribute_names, columns_of, is_typed_dict
 
 # Takes JSON data. Raises ValueError.
 Reader = Callable[[Any], Any]
@@ -105,7 +106,7 @@ def to_data(value: Any, order: Callable[[Any], Any] = sorted) -> Any:
         texts = _converted(lambda member: json.dumps(to_data(member, list)), value, "[]")
         value = [member for _, member in sorted(zip(texts, value, strict=True), key=itemgetter(0))]
     if isinstance(value, (list, tuple)):
-        return _converted(partial(to_data, order=order), value)
+        return _flat_records(value, order) or _converted(partial(to_data, order=order), value)
     if isinstance(value, abc.Mapping):
         return _converted_items(lambda key: str(to_data(key)), partial(to_data, order=order), value)
     if isinstance(value, (date, time)):
@@ -113,6 +114,27 @@ def to_data(value: Any, order: Callable[[Any], Any] = sorted) -> Any:
     if isinstance(value, (Decimal, UUID)):
         return str(value)
     raise _MismatchError(f"{kind.__name__} has no JSON form")
+
+
+def _flat_records(values: Sequence[Any], order: Callable[[Any], Any]) -> list[Any] | None:
+    """Convert many records of one class by columns, unless a field needs conversion itself."""
+    if len(values) < COLUMN_LENGTH_MIN or len(set(map(type, values))) > 1:
+        return None
+    if attribute_names(type(values[0])) is None or isinstance(values[0], Enum):
+        return None
+    columns = columns_of(values) or {}
+    if not all(map(_is_data, columns.values())):
+        return None
+    names = order(columns)
+    rows = zip(*map(columns.get, names), strict=True)
+    return list(map(dict, map(zip, repeat(names), rows)))
+
+
+def _is_data(column: Iterable[Any]) -> bool:
+    """Whether `json` can write these scalars, or lists of scalars, as they are."""
+    if (kinds := set(map(type, column))) == {list}:
+        kinds = set(map(type, column := list(chain.from_iterable(column))))
+    return kinds <= _PLAIN or (kinds == {float} and all(map(math.isfinite, column)))
 
 
 def _converted_items(of_key: Reader, of_value: Reader, items: abc.Mapping[Any, Any]) -> Any:
@@ -189,10 +211,46 @@ class _Record:
             object.__setattr__(made, name, value)
         return made
 
+    def flat_records(self, items: list[Any]) -> list[Any] | None:
+        """Check many objects by columns, unless they differ from the class or need conversion."""
+        if len(items) < COLUMN_LENGTH_MIN or self.attributes or set(map(type, items)) != {dict}:
+            return None
+        columns = columns_of(items)
+        if columns is None or columns.keys() != self.fields.keys():
+            return None
+        if not all(_takes(read, columns[name]) for name, read in self.fields.items()):
+            return None
+        cls = self.cls
+        return [cls(**each) for each in items]
+
     def fit(self, data: dict[str, Any]) -> tuple[bool, bool, int]:
         """Return a rank that is highest for the class of a union that has written the object."""
         has_tags = all(data[name] in its for name, its in self.tags.items() if name in data)
         return has_tags, self.required <= data.keys(), len(self.fields.keys() & data.keys())
+
+
+@dataclasses.dataclass
+class _Array:
+    """The reader of any number of items of one type."""
+
+    kind: type
+    item: Reader
+
+    def __post_init__(self) -> None:
+        self.kinds = _kinds_of(self.item)
+
+    def __call__(self, data: Any) -> object:
+        if self.kinds.issuperset(map(type, _checked((list,), data))):
+            return self.kind(data)
+        records = isinstance(self.item, _Record) and self.item.flat_records(data)
+        return self.kind(records or _converted(self.item, data))
+
+
+def _takes(read: Reader, column: list[Any]) -> bool:
+    """Whether a reader takes each of these values as it is."""
+    if isinstance(read, _Array) and read.kind is list and set(map(type, column)) == {list}:
+        return read.kinds.issuperset(map(type, chain.from_iterable(column)))
+    return _kinds_of(read).issuperset(map(type, column))
 
 
 class Readers:
@@ -256,15 +314,11 @@ class Readers:
 
     def _array(self, kind: type, hints: tuple[Any, ...]) -> Reader:
         readers = [self.of(each) for each in hints if each is not ...]
-        is_fixed = kind is tuple and hints[-1] is not ...
-
-        kinds = _kinds_of(readers[0]) if readers else frozenset()
+        if kind is not tuple or hints[-1] is ...:
+            return _Array(kind, readers[0])
 
         def read(data: Any) -> object:
             _checked((list,), data)
-            if not is_fixed:
-                is_plain = kinds.issuperset(map(type, data))
-                return kind(data if is_plain else _converted(readers[0], data))
             if len(data) != len(readers):
                 raise _MismatchError(f"expected {len(readers)} items, found {len(data)}")
             return kind(_converted(lambda it: it[0](it[1]), zip(readers, data, strict=True)))

@@ -12,10 +12,13 @@ from datetime import datetime
 from itertools import accumulate, chain
 from typing import Any
 
-from dynakv._values.records import SCALARS, columns_of, excluded_fields, fields_of
-
-# Fewer values than this are compared faster one by one.
-_COLUMN_LENGTH_MIN = 4
+from dynakv._values.records import (
+    COLUMN_LENGTH_MIN,
+    SCALARS,
+    columns_of,
+    excluded_fields,
+    fields_of,
+)
 
 
 def first_difference(given: Any, read: Any) -> str | None:
@@ -63,7 +66,7 @@ def _in_column(ours: Sequence[Any], theirs: Sequence[Any]) -> tuple[int, str] | 
     kinds = set(map(type, ours))
     if kinds <= SCALARS and ours == theirs:
         return None
-    if len(ours) >= _COLUMN_LENGTH_MIN and len(kinds.union(map(type, theirs))) == 1:
+    if len(ours) >= COLUMN_LENGTH_MIN and len(kinds.union(map(type, theirs))) == 1:
         (kind,) = kinds
         if kind in (list, tuple) and list(map(len, ours)) == list(map(len, theirs)):
             return _in_lists(ours, theirs)

@@ -18,6 +18,8 @@ from typing import Any, NamedTuple, TypeVar
 _T = TypeVar("_T")
 
 SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
+# Fewer values than this are handled faster one by one than by columns.
+COLUMN_LENGTH_MIN = 4
 NO_DEFAULT: Any = dataclasses.MISSING
 # A merge ignores these errors of a class's own checks, which a write repeats.
 _REFUSALS = (ValueError, TypeError, AssertionError)

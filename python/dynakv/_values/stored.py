@@ -65,9 +65,9 @@ class Stored:
         return documents.identity([part.unknown for part in self.walk() if part.unknown])
 
 
-def read(converter: Converter, value: Any, raw: bytes) -> Stored:
-    """Return the tree of a value that was decoded from these bytes."""
-    data, written = documents.parse(raw), converter.dump(value)
+def read(converter: Converter, value: Any, raw: bytes, written: bytes) -> Stored:
+    """Return the tree of a value that was read from `raw`, and that a put writes as `written`."""
+    data = documents.parse(raw)
     root = Stored(
         converter, unwrapped(value), data, data if written == raw else documents.parse(written)
     )

@@ -54,3 +54,41 @@ def test_a_set_in_the_last_of_many_records_is_sorted():
     items = [item({"b": 1, "a": 2}, None)] * 5 + [item({}, {64, 8, 1})]
     stored = json.loads(as_codec(list[item]).encode(items))
     assert (list(stored[0]["names"]), stored[-1]["ids"]) == (["b", "a"], [1, 8, 64])
+
+
+@dataclass
+class Part:
+    weight: float
+    name: str | None
+    labels: list[str]
+
+
+@dataclass
+class Flat:
+    weight: float
+    labels: list[str]
+
+
+@pytest.mark.parametrize("count", [3, 4, 9])
+@pytest.mark.parametrize("make", [lambda i: Flat(i / 2, ["a"] * i), lambda i: Part(i, None, [])])
+def test_a_list_of_records_is_stored_as_each_of_them_is(count, make):
+    records = [make(i) for i in range(count)]
+    one, many = as_codec(type(records[0])), as_codec(list[type(records[0])])
+    assert many.encode(records) == b"[%b]" % b",".join(map(one.encode, records))
+    assert many.decode(many.encode(records)) == records
+
+
+@pytest.mark.parametrize("count", [3, 4, 9])
+def test_a_misfit_among_many_records_is_named(count):
+    codec, good = as_codec(list[Flat]), {"weight": 1, "labels": ["a"]}
+    misfits = {
+        r"labels\[1\]: expected str": good | {"labels": ["a", 1]},
+        "labels: expected list": good | {"labels": "a"},
+        "weight: expected float": good | {"weight": True},
+        "weight: it is missing": {"labels": [], "other": 1},
+    }
+    for message, last in misfits.items():
+        with pytest.raises(ValueError, match=rf"\[{count - 1}\]\.{message}"):
+            codec.decode(json.dumps([good] * (count - 1) + [last]).encode())
+    with pytest.raises(ValueError, match=rf"\[{count - 1}\]\.weight: inf has no JSON form"):
+        codec.encode([Flat(0.5, [])] * (count - 1) + [Flat(float("inf"), [])])
