@@ -29,6 +29,7 @@ import dynakv
 from tests.batches import outcomes_of
 from tests.feed_copy import Copy
 from tests.releases import features, feeds, stamps, strong
+from tests.resp_client import RespClient, encode, plain
 
 NAMES = ("n1", "n2", "n3")
 PATIENCE_S = 60.0
@@ -170,6 +171,21 @@ class Incrementer(threading.Thread):
         return 0 < self._acked <= value <= self._acked + self._in_doubt
 
 
+def pipeline_differences(address: str, tag: str) -> list[str]:
+    """This release joins the commands that wait for a key, which an earlier owner cannot run."""
+    keys, numbers = [f"{tag} piped {each}" for each in range(12)], range(1, 21)
+    commands = [("INCR", key) for key in keys for _ in numbers]
+    commands += [("SADD", f"{key} set", each // 2) for key in keys for each in numbers]
+    commands += [("GET", key) for key in keys] + [("DBSIZE",)]
+    expected = [*numbers] * len(keys) + [1, *[1, 0] * 9, 1] * len(keys) + [b"20"] * len(keys)
+    with RespClient(address, PATIENCE_S) as redis:
+        expected.append(redis.value("DBSIZE") + 2 * len(keys))
+        redis.socket.sendall(b"".join(encode(*each) for each in commands))
+        replies = [plain(redis.read()) for _ in commands]
+    rows = zip(commands, replies, expected, strict=True)
+    return [f"through {address}: {sent} gave {got!r}" for sent, got, right in rows if got != right]
+
+
 class FeatureCheck:
     """Writes `features` through one node after another, and reads all so far through each."""
 
@@ -193,6 +209,8 @@ class FeatureCheck:
             for kind in COUNTER_BUCKETS
             for difference in kind.differences(self._client, address, tag)
         ]
+        for address, tag in zip(self._addresses, self.tags[::-1], strict=False):
+            found += pipeline_differences(address, tag)
         for tag, tokens in self._tokens.items():
             found += strong.lock_differences(self._client, tag, tokens)
         sys.stdout.writelines(f"{line}\n" for line in found)
