@@ -1,4 +1,4 @@
-"""The CPU time of a feature against that of a floor, which does about the same work plainly."""
+"""The CPU time of a feature against that of a baseline, which does about the same work plainly."""
 
 from __future__ import annotations
 
@@ -41,16 +41,17 @@ class Costs:
             calls += 1
         return (self.used() - before) / calls * 1000
 
-    def compare(self, name: str, work: Work, floor_name: str, floor: Work) -> None:
+    def compare(self, name: str, work: Work, baseline_name: str, baseline: Work) -> None:
         """Measure both in turns."""
         ours, theirs = alternate(
-            lambda: self.of(work), lambda: self.of(floor), self.rounds, warm_up=1
+            lambda: self.of(work), lambda: self.of(baseline), self.rounds, warm_up=1
         )
-        self.report(name, ours, floor_name, theirs)
+        self.report(name, ours, baseline_name, theirs)
 
-    def report(self, name: str, ours: list[float], floor_name: str, theirs: list[float]) -> None:
+    def report(self, name: str, ours: list[float], baseline_name: str, theirs: list[float]) -> None:
         """Print the median cost and the median ratio."""
         ratio = self.found[name] = statistics.median(ratios(ours, theirs))
         print(
-            f"{name:<46}{statistics.median(ours):9.2f} ms {ratio:6.1f} x  {floor_name}", flush=True
+            f"{name:<46}{statistics.median(ours):9.2f} ms {ratio:6.1f} x  {baseline_name}",
+            flush=True,
         )

@@ -14,14 +14,17 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import partial
+from itertools import chain, islice
 from pathlib import Path
 
 import dynakv
 import peer_servers
+from cassandra.cluster import Session
 from cassandra.concurrent import execute_concurrent_with_args
 from cassandra_session import start_cassandra
 from paired import alternate, ratios, seconds_of, summary
 
+BATCH = 40  # Cassandra refuses batches above 50 KiB
 IDLE_CPU_S = 0.05
 MATCHES = 10
 PART = 1000
@@ -75,10 +78,6 @@ def cpu_when_idle(pids: list[int]) -> float:
     return used
 
 
-def peak_mib(process: Path) -> float:
-    return int((process / "status").read_text().split("VmHWM:")[1].split()[0]) / 1024
-
-
 def median_us(read: Callable[[int], int], count: int) -> float:
     """Return the median time that it takes to read the records of a random customer."""
     times = []
@@ -87,6 +86,15 @@ def median_us(read: Callable[[int], int], count: int) -> float:
         assert read(first) == MATCHES
         times.append((time.perf_counter() - begun) * 1e6)
     return statistics.median(times)
+
+
+def load_cassandra(session: Session, count: int) -> None:
+    """Insert the records in batches, which share their syncs."""
+    insert = "INSERT INTO bench.t (k, customer, v) VALUES (?, ?, ?);"
+    batch = session.prepare(f"BEGIN UNLOGGED BATCH {insert * BATCH} APPLY BATCH")
+    rows = ((key_of(it), customer_of(it), record(it)) for it in range(count))
+    values = ([*chain(*islice(rows, BATCH))] for _ in range(count // BATCH))
+    execute_concurrent_with_args(session, batch, values, concurrency=16)
 
 
 class Bench:
@@ -163,13 +171,13 @@ class Bench:
         self._kv.admin.create_index("small", "customer")
         scan = seconds_of(lambda: sum(1 for _ in self._kv.bucket("large").scan()))
         time.sleep(2)  # until the nodes count as idle
-        folders = [Path(f"/proc/{node.pid}") for node in self._cluster.nodes]
-        for folder in folders:
-            (folder / "clear_refs").write_text("5")  # resets the peak
-        before = max(map(peak_mib, folders))
+        pids = [node.pid for node in self._cluster.nodes]
+        for pid in pids:
+            Path(f"/proc/{pid}/clear_refs").write_text("5")  # resets the peak
+        before = max(map(peer_servers.peak_mib, pids))
         build = seconds_of(lambda: self._kv.admin.create_index("large", "customer"))
         report("building an index, against a scan", ([build], [scan]), "s")
-        peak = max(map(peak_mib, folders))
+        peak = max(map(peer_servers.peak_mib, pids))
         report("a node's peak memory meanwhile, against before", ([peak], [before]), "MiB")
         while any(each.slots_unbuilt for each in self._kv.admin.activity().indexes):
             time.sleep(0.1)
@@ -193,10 +201,7 @@ class Bench:
             _, session = start_cassandra(stack, TIMEOUT_S)
             session.execute("CREATE TABLE bench.t (k blob PRIMARY KEY, customer text, v blob)")
             session.execute("CREATE INDEX ON bench.t (customer) USING 'sai'")
-            insert = session.prepare("INSERT INTO bench.t (k, customer, v) VALUES (?, ?, ?)")
-            for part in parts_of(self._count):
-                rows = [(key_of(it), customer_of(it), record(it)) for it in part]
-                execute_concurrent_with_args(session, insert, rows, concurrency=200)
+            load_cassandra(session, self._count)
             select = session.prepare("SELECT k, v FROM bench.t WHERE customer = ?")
 
             def theirs() -> float:

@@ -23,7 +23,7 @@ from pathlib import Path
 import dynakv
 import redis
 from paired import alternate, ratios, seconds_of, summary
-from peer_servers import cpu_seconds, plain_redis
+from peer_servers import cpu_seconds, peak_mib, plain_redis
 from peers import wait_until_quiet
 
 BATCH = 2000
@@ -154,9 +154,8 @@ class Database:
         with tempfile.TemporaryDirectory() as place:
             command = ["backup", "--to", place, "--at", self.cluster.addresses[0]]
             subprocess.run([sys.executable, "-mdynakv", *command], check=True, capture_output=True)
-        statuses = (Path(f"/proc/{pid}/status").read_text() for pid in self.pids())
-        peak = max(int(each.partition("VmHWM:")[2].split()[0]) for each in statuses)
-        print(f"peak memory, with a catch-up and a backup: {peak >> 10} MiB")
+        peak = max(map(peak_mib, self.pids()))
+        print(f"peak memory, with a catch-up and a backup: {peak} MiB")
 
     def long_commands(self) -> None:
         with plain_redis() as port, redis.Redis(port=port) as peer:

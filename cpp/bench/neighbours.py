@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import dynakv
+from peer_servers import peak_mib
 
 LARGE_BYTES = 8 << 20
 LARGE_KEYS = 32
@@ -122,8 +123,7 @@ def peak_memory_mib() -> int:
     for children in Path("/proc/self/task").glob("*/children"):
         for pid in children.read_text().split():
             if b"child.py" in Path(f"/proc/{pid}/cmdline").read_bytes():
-                status = Path(f"/proc/{pid}/status").read_text()
-                peaks.append(int(status.partition("VmHWM:")[2].split()[0]) >> 10)
+                peaks.append(peak_mib(pid))
     return max(peaks)
 
 

@@ -96,8 +96,8 @@ def http_api(costs: Costs, kv: dynakv.Client, size: int) -> None:
             ),
             "changes": (pages("changes?wait=0"), lambda: list(bucket.changes(follow=False))),
         }
-        for name, (work, floor) in rows.items():
-            costs.compare(f"HTTP {name}, {size}", work, "from Python", floor)
+        for name, (work, baseline) in rows.items():
+            costs.compare(f"HTTP {name}, {size}", work, "from Python", baseline)
 
 
 def commands(costs: Costs, kv: dynakv.Client, size: int) -> None:
@@ -128,10 +128,14 @@ def commands(costs: Costs, kv: dynakv.Client, size: int) -> None:
             ),
             (f"restore {backups} --key {key}", program(f"print(b[{key!r}])")),
         ]
-        python("-m", "dynakv", "backup", "--to", backups, "--at", at)()
-        for line, floor in rows:
+        backup = "-m", "dynakv", "backup", "--at", at, "--to"
+        python(*backup, backups)()
+        costs.compare(
+            f"dynakv backup, {size}", lambda: python(*backup, tempfile.mkdtemp(dir=folder))(), *scan
+        )
+        for line, baseline in rows:
             work = python("-m", "dynakv", *line.split(), "--bucket", name, "--at", at)
-            costs.compare(f"dynakv {line.split()[0]}, {size}", work, *floor)
+            costs.compare(f"dynakv {line.split()[0]}, {size}", work, *baseline)
 
 
 GROUPS = redis_port, http_api, commands

@@ -38,6 +38,11 @@ def cpu_seconds(pids: Iterable[int | str]) -> float:
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
+def peak_mib(pid: int | str | None) -> int:
+    """Return the most resident memory that the process has had."""
+    return int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0]) >> 10
+
+
 def free_ports(count: int) -> list[int]:
     """Return ports that are free at this moment; none of these servers accepts port 0."""
     holders = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]

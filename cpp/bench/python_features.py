@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import itertools
 import json
+import os
 from dataclasses import dataclass
 from typing import Any
 
@@ -15,6 +16,7 @@ import dynakv
 import msgspec
 import pydantic
 from costs import Costs
+from dynakv._local.cluster import FixtureCluster
 from dynakv.resolvers import Items, by_field, items_codec, merge_items, union
 
 VALUE = b"v" * 100
@@ -147,22 +149,22 @@ def merging(costs: Costs, kv: dynakv.Client, size: int) -> None:
     for bucket in plain, stamped:
         bucket.put("key", record)
     sets.put("key", Items(record))
-    floor = "update", lambda: plain.update("key", changed)
-    costs.compare(f"patch, {size}", lambda: plain.patch("key", changed({})), *floor)
-    costs.compare(f"update with stamps, {size}", lambda: stamped.update("key", changed), *floor)
+    baseline = "update", lambda: plain.update("key", changed)
+    costs.compare(f"patch, {size}", lambda: plain.patch("key", changed({})), *baseline)
+    costs.compare(f"update with stamps, {size}", lambda: stamped.update("key", changed), *baseline)
     costs.compare(
         f"update of Items, {size}",
         lambda: sets.update("key", lambda old: Items(old).add(str(next(_numbers)))),
-        *floor,
+        *baseline,
     )
     for bucket, value in (stamped, record), (lists, list(record)), (plain, record):
         read = bucket.get("two")
         for extra in "ab":
             own = value | {extra: 1} if isinstance(value, dict) else [*value, extra]
             bucket.put("two", own, context=read.context)
-    floor = "both decoded", lambda: plain.get("two").values
-    costs.compare(f"by_field of two siblings, {size}", lambda: stamped["two"], *floor)
-    costs.compare(f"union of two siblings, {size}", lambda: lists["two"], *floor)
+    baseline = "both decoded", lambda: plain.get("two").values
+    costs.compare(f"by_field of two siblings, {size}", lambda: stamped["two"], *baseline)
+    costs.compare(f"union of two siblings, {size}", lambda: lists["two"], *baseline)
 
 
 def collections(costs: Costs, kv: dynakv.Client, size: int) -> None:
@@ -239,4 +241,46 @@ def following(costs: Costs, kv: dynakv.Client, size: int) -> None:
     costs.compare(f"changes from the start, {size}", lambda: [*bucket.changes(follow=False)], *get)
 
 
-GROUPS = keys, neighbours, classes, merging, collections, data_types, strong, following
+def starting(costs: Costs, kv: dynakv.Client, size: int) -> None:
+    """What a test or a short program pays before its requests."""
+    pairs = dict.fromkeys(names(size), VALUE)
+
+    def connect(cluster: dynakv.LocalCluster) -> None:
+        with cluster.client() as client:
+            client.put_many(pairs, overwrite=True)
+
+    def fixture() -> None:
+        with FixtureCluster() as cluster:
+            connect(cluster)
+
+    with (
+        dynakv.LocalCluster(3, storage="memory") as plain,
+        dynakv.LocalCluster(3, storage="memory", tls=True) as secured,
+    ):
+        baseline = "a new client", lambda: connect(plain)
+        costs.compare(f"the fixture dynakv_client, {size}", fixture, *baseline)
+        costs.compare(f"a new client with TLS, {size}", lambda: connect(secured), *baseline)
+
+
+def large_values(costs: Costs, kv: dynakv.Client, size: int) -> None:
+    """One value of up to 8 MiB, against eight with as many bytes."""
+    bucket, whole = kv.bucket(f"large{size}"), os.urandom(size << 12)
+    parts = dict.fromkeys(names(8), whole[: len(whole) // 8])
+    put = "eight puts", lambda: [bucket.put(key, part) for key, part in parts.items()]
+    get = "eight gets", lambda: [bucket[key] for key in parts]
+    costs.compare(f"put of {size * 4} KiB", lambda: bucket.put("whole", whole), *put)
+    costs.compare(f"get of {size * 4} KiB", lambda: bucket["whole"], *get)
+
+
+GROUPS = (
+    starting,
+    large_values,
+    keys,
+    neighbours,
+    classes,
+    merging,
+    collections,
+    data_types,
+    strong,
+    following,
+)

@@ -8,7 +8,6 @@ from __future__ import annotations
 import argparse
 import itertools
 import random
-import re
 import subprocess
 import tempfile
 from functools import partial
@@ -18,7 +17,7 @@ import dynakv
 import peer_servers
 from paired import alternate, ratios, seconds_of, summary
 from peer_report import Row, print_head, print_row
-from peer_servers import Servers, wait_for
+from peer_servers import Servers, peak_mib, wait_for
 from peers import BUILD, IN_FLIGHT, KEYS, VALUE, Load, alternate_loads, wait_until_quiet
 
 ITEMS = 1_000_000
@@ -117,8 +116,7 @@ class Bench:
         return [int(name[1:]) for name in self._kv.layout.owners(key, bucket)]
 
     def _peak_mib(self, node: int) -> int:
-        status = Path(f"/proc/{self._cluster.nodes[node].pid}/status").read_text()
-        return int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) // 1024
+        return peak_mib(self._cluster.nodes[node].pid)
 
     def _servers(self) -> Servers:
         nodes = self._cluster.nodes
