@@ -35,5 +35,5 @@ def definitions() -> dict[str, tuple[str, str]]:
 
 def render() -> str:
     metrics = sorted(definitions().items())
-    rows = [(f"`{name}`", kind, prose(text)) for name, (kind, text) in metrics]
-    return table(("Metric", "Type", "Description"), rows)
+    rows = [(f"`{name}`", prose(text)) for name, (_, text) in metrics]
+    return table(("Metric", "Description"), rows)

@@ -11,7 +11,7 @@ import pytest
 
 pytest_plugins = ["pytester"]
 
-GUIDE = Path(__file__).resolve().parents[3] / "docs/guides/testing.md"
+LEDGER = Path(__file__).resolve().parents[3] / "examples/fenced_ledger.py"
 RUNNERS = {
     "alone": ("", ["-p", "no:asyncio", "-p", "no:anyio"]),
     "asyncio, auto": ("", ["--asyncio-mode=auto"]),
@@ -142,10 +142,8 @@ def test_random_seeds_are_the_same_on_all_workers(pytester):
 
 
 @pytest.mark.thorough
-def test_the_guide_exposes_the_lock_without_its_token(tmp_path):
-    blocks = re.findall(r"(?ms)^```python\n(.*?)^```$", GUIDE.read_text())
-    (example,) = (block for block in blocks if "fenced_deposit" in block)
-    (tmp_path / "test_ledger.py").write_text("import dynakv\nimport pytest\n" + example)
+def test_the_example_exposes_the_lock_without_its_token(tmp_path):
+    (tmp_path / "test_ledger.py").write_text(LEDGER.read_text())
 
     def run(*arguments, **environment):
         command = [sys.executable, "-m", "pytest", "-q", *arguments]

@@ -10,6 +10,7 @@ import dynakv
 import pytest
 
 GUIDES = Path(__file__).resolve().parents[3] / "docs/guides"
+PROGRAMS = GUIDES.parents[1] / "examples/other_languages"
 
 
 def example(page, language):
@@ -61,14 +62,14 @@ def test_first_application_with_redis_cli_and_curl(run, program):
 
 @pytest.mark.thorough
 def test_http_from_node(run, program, tmp_path):
-    (tmp_path / "main.mjs").write_text(example("http-api.md", "javascript"))
+    (tmp_path / "main.mjs").write_text((PROGRAMS / "http_cart.mjs").read_text())
     assert [run(program("node"), "main.mjs") for _ in range(2)] == ["milk\n", "milk\n"]
 
 
 @pytest.mark.slow
 @pytest.mark.extended
 def test_http_from_go(run, program, tmp_path):
-    (tmp_path / "main.go").write_text(example("http-api.md", "go"))
+    (tmp_path / "main.go").write_text((PROGRAMS / "http_presence.go").read_text())
     assert run(program("go"), "run", "main.go") == "204 No Content\n"
 
 
@@ -77,14 +78,14 @@ def test_http_from_go(run, program, tmp_path):
 def test_node_redis_with_connect_redis(run, program, tmp_path):
     (tmp_path / "package.json").write_text("{}")
     run(program("npm"), "install", "redis@5", "connect-redis@9", "express-session@1")
-    (tmp_path / "main.mjs").write_text(example("redis.md", "javascript"))
+    (tmp_path / "main.mjs").write_text((PROGRAMS / "redis_session.mjs").read_text())
     assert run(program("node"), "main.mjs") == "ann 1\n"
 
 
 @pytest.mark.slow
 @pytest.mark.extended
 def test_go_redis(run, program, tmp_path):
-    (tmp_path / "main.go").write_text(example("redis.md", "go"))
+    (tmp_path / "main.go").write_text((PROGRAMS / "redis_counter.go").read_text())
     run(program("go"), "mod", "init", "example")
     run("go", "get", "github.com/redis/go-redis/v9@v9.7.3")
     assert run("go", "run", ".") == "1 <nil>\n"
