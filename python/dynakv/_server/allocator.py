@@ -12,6 +12,8 @@ import mmap
 import os
 import platform
 import threading
+import time
+from contextlib import suppress
 
 from dynakv import _core
 from dynakv._server.memory import MIB
@@ -24,12 +26,15 @@ __all__ = ["manage_large_blocks"]
 _M_TRIM_THRESHOLD = -1
 _M_MMAP_THRESHOLD = -3
 
-# The size from which a block gets its own mapping, and the free bytes that a heap keeps. The
-# second no longer follows the first once that is set, and its default of 128 KiB is slow.
-_RELEASING = 4 * MIB, 16 * MIB
-_KEEPING = 32 * MIB, 128 * MIB
+# The size from which a block gets its own mapping.
+_RELEASING_BYTES = 4 * MIB
+_KEEPING_BYTES = 32 * MIB
+# At the top of each heap. The default of 128 KiB is slow, and more would stay with an idle node,
+# because malloc_trim(3) does not shrink the heap of a thread.
+_KEPT_FREE_BYTES = 16 * MIB
 _ROOM_BYTES = 256 * MIB
 _PAUSE_S = 1.0
+_TRIM_INTERVAL_MAX_S = 600.0
 
 
 def manage_large_blocks(memory: int | str | None) -> None:
@@ -39,7 +44,8 @@ def manage_large_blocks(memory: int | str | None) -> None:
     if is_set or platform.libc_ver()[0] != "glibc":
         return
     allocator = _Allocator(memory_allowed(memory) - _ROOM_BYTES)
-    threading.Thread(target=allocator.run, name="dynakv-allocator", daemon=True).start()
+    with suppress(RuntimeError):  # the node's start reports a lack of threads
+        threading.Thread(target=allocator.run, name="dynakv-allocator", daemon=True).start()
 
 
 class _Allocator:
@@ -49,25 +55,33 @@ class _Allocator:
         # It stays open, because a busy node may have no descriptor to spare.
         self._sizes = os.open("/proc/self/statm", os.O_RDONLY)
         self._blocks = os.eventfd(0)
-        self._set_thresholds(*_RELEASING)
+        self._libc.mallopt(_M_MMAP_THRESHOLD, _RELEASING_BYTES)
+        self._libc.mallopt(_M_TRIM_THRESHOLD, _KEPT_FREE_BYTES)
         _core.watch_huge_blocks(self._blocks)
 
     def run(self) -> None:
+        while not self._has_room_after_block():
+            pass
         while True:
-            if not self._has_room_after_block():
-                continue
-            self._set_thresholds(*_KEEPING)
+            self._libc.mallopt(_M_MMAP_THRESHOLD, _KEEPING_BYTES)
             while is_readable(self._blocks, _PAUSE_S) and self._has_room_after_block():
                 pass
-            self._set_thresholds(*_RELEASING)
+            self._libc.mallopt(_M_MMAP_THRESHOLD, _RELEASING_BYTES)
+            self._trim_until_next_flow()
+
+    def _trim_until_next_flow(self) -> None:
+        """Trim again and again, because a block such as that of a memtable is freed only later."""
+        interval = _PAUSE_S
+        while True:
             self._libc.malloc_trim(0)
+            end = time.monotonic() + interval
+            while (left := end - time.monotonic()) > 0:
+                if is_readable(self._blocks, left) and self._has_room_after_block():
+                    return
+            interval = min(2 * interval, _TRIM_INTERVAL_MAX_S)
 
     def _has_room_after_block(self) -> bool:
         """Wait until the nodes have allocated another large block."""
         os.eventfd_read(self._blocks)
         resident_pages = int(os.pread(self._sizes, 100, 0).split()[1])
         return resident_pages * mmap.PAGESIZE < self._resident_max
-
-    def _set_thresholds(self, mapped: int, kept: int) -> None:
-        self._libc.mallopt(_M_MMAP_THRESHOLD, mapped)
-        self._libc.mallopt(_M_TRIM_THRESHOLD, kept)
