@@ -182,6 +182,7 @@ def test_processes_work_beside_thousands_of_descriptors(tmp_path: Path) -> None:
 def test_threads_that_cannot_be_started_are_an_error(count: int) -> None:
     script = f"""
     import os, resource, dynakv
+    from dynakv import LocalCluster  # the other user may not read the interpreter's files
     if os.getuid() == 0:  # root has no such limit
         os.setgid(54321)
         os.setuid(54321 + {count})
@@ -189,7 +190,7 @@ def test_threads_that_cannot_be_started_are_an_error(count: int) -> None:
     modes = ["thread", "process"] if {count} == 1 else ["thread"]
     for mode in modes:
         try:
-            with dynakv.LocalCluster(3, mode=mode) as cluster:
+            with LocalCluster(3, mode=mode) as cluster:
                 cluster.client().put("k", b"v")
         except dynakv.Overloaded as error:
             assert "ulimit -u" in str(error), error
