@@ -61,8 +61,12 @@ class SpaceChecker final : public Checker {
         !is_read && (!cluster().is_register(started.key) || was_overtaken(started));
     const bool is_refused = reply.error.code == ErrorCode::disk_full ||
                             (has_met_full_disk && !may_spare_values && !must_repair);
+    // A plan's low limit on requests can use up the timeout in refusals.
+    const bool was_shed =
+        std::ranges::count(reply.node_errors, ErrorCode::overloaded, &NodeError::code) != 0 &&
+        plan().simulation.protocol.admission.in_flight_max < AdmissionOptions().in_flight_max;
     const bool is_unanswered =
-        !has_met_full_disk && must_be_answered(started) &&
+        !has_met_full_disk && !was_shed && must_be_answered(started) &&
         (reply.error.code == ErrorCode::timeout || reply.error.code == ErrorCode::quorum_timeout ||
          reply.error.code == ErrorCode::quorum_unavailable);
     if (!is_refused && !is_unanswered) return;

@@ -52,6 +52,8 @@ class FeedScheduleRun {
 
   void perform(const std::string& event, const Nodes& nodes) {
     if (write(event, nodes) || consume(event, nodes)) return;
+    // Two lost disks can be a majority, after which a strong bucket waits for an operator.
+    if (event == "wipe" && bucket_ == Scenario::kStrong && std::exchange(has_wiped_, true)) return;
     if (event == "hide") {
       for (const int node : nodes)
         simulation_.clog(node, simulation_.host_of_client(1), seconds(90));
@@ -176,6 +178,7 @@ class FeedScheduleRun {
   Object written_;
   Object planted_;
   std::uint64_t write_count_ = 0;
+  bool has_wiped_ = false;
 };
 
 }  // namespace
