@@ -43,20 +43,21 @@ def manage_large_blocks(memory: int | str | None) -> None:
     is_set = "MALLOC_MMAP_THRESHOLD_" in os.environ or "malloc.mmap_threshold" in tunables
     if is_set or platform.libc_ver()[0] != "glibc":
         return
-    allocator = _Allocator(memory_allowed(memory) - _ROOM_BYTES)
-    with suppress(RuntimeError):  # the node's start reports a lack of threads
+    libc = ctypes.CDLL(None)
+    libc.mallopt(_M_MMAP_THRESHOLD, _RELEASING_BYTES)
+    libc.mallopt(_M_TRIM_THRESHOLD, _KEPT_FREE_BYTES)
+    with suppress(OSError, RuntimeError):  # without /proc or a thread, no block is kept
+        allocator = _Allocator(libc, memory_allowed(memory) - _ROOM_BYTES)
         threading.Thread(target=allocator.run, name="dynakv-allocator", daemon=True).start()
 
 
 class _Allocator:
-    def __init__(self, resident_max: int) -> None:
+    def __init__(self, libc: ctypes.CDLL, resident_max: int) -> None:
         self._resident_max = resident_max
-        self._libc = ctypes.CDLL(None)
+        self._libc = libc
         # It stays open, because a busy node may have no descriptor to spare.
         self._sizes = os.open("/proc/self/statm", os.O_RDONLY)
         self._blocks = os.eventfd(0)
-        self._libc.mallopt(_M_MMAP_THRESHOLD, _RELEASING_BYTES)
-        self._libc.mallopt(_M_TRIM_THRESHOLD, _KEPT_FREE_BYTES)
         _core.watch_huge_blocks(self._blocks)
 
     def run(self) -> None:

@@ -39,9 +39,13 @@ def cgroup_limit(process: Path = Path("/proc/self")) -> int | None:
     return min((limit for limit in limits if limit < 1 << 62), default=None)
 
 
+def _budget(memory: int | str | None, shards: int = 1, in_flight: int = IN_FLIGHT_BYTES) -> int:
+    return shards * (_DEFAULT_BYTES + in_flight) if memory is None else parse_memory(memory)
+
+
 def memory_allowed(memory: int | str | None) -> int:
     """Return the bytes that a process with this budget, or without one, must stay within."""
-    budget = _DEFAULT_BYTES + IN_FLIGHT_BYTES if memory is None else parse_memory(memory)
+    budget = _budget(memory)
     return min(budget, cgroup_limit() or budget)
 
 
@@ -52,7 +56,7 @@ def memory_warning(
     value_bytes: int = VALUE_BYTES,
 ) -> tuple[str, str] | None:
     """Return the problem and its remedy if the nodes may exceed their cgroup's limit."""
-    needed = shards * (_DEFAULT_BYTES + in_flight) if memory is None else parse_memory(memory)
+    needed = _budget(memory, shards, in_flight)
     limit = cgroup_limit()
     if limit is None or needed <= limit:
         return None

@@ -202,3 +202,5 @@ def test_the_documented_metrics_are_those_of_a_running_node(docs_module) -> None
         served = dict(re.findall(r"^# TYPE (\S+) (\S+)", page.read().decode(), re.MULTILINE))
     documented = docs_module("generators.metrics").definitions()
     assert {name: kind for name, (kind, _) in documented.items()} == served
+    kinds = {name: "counter" if name.endswith("_total") else "gauge" for name in served}
+    assert served == kinds | {"dynakv_request_duration_seconds": "histogram"}

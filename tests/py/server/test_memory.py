@@ -214,6 +214,16 @@ def test_nodes_stay_within_the_budget_under_overload_and_during_a_recovery(machi
 @pytest.mark.parametrize(
     ("memory", "limit", "mib"), [(None, None, 1024), ("2GiB", None, 2048), ("2GiB", 600 * MIB, 600)]
 )
-def test_the_allocator_is_bound_by_the_budget_and_the_cgroup(monkeypatch, memory, limit, mib):
+def test_the_allowed_memory_is_the_lower_of_budget_and_cgroup(monkeypatch, memory, limit, mib):
     monkeypatch.setattr(memory_limits, "cgroup_limit", lambda: limit)
     assert memory_limits.memory_allowed(memory) == mib * MIB
+
+
+def test_a_server_starts_without_proc(run_python):
+    done = run_python(
+        "import os\n"
+        "from dynakv._server.allocator import manage_large_blocks\n"
+        "os.open = lambda path, flags: open('/no/such' + path)\n"
+        "manage_large_blocks(None)"
+    )
+    assert (done.returncode, done.stderr) == (0, "")

@@ -123,7 +123,7 @@ constexpr MetricRow kRows[] = {
      "Times a peer reported a different layout with the same version."},
     {"handed_over", "dynakv_handed_over_total", "Objects handed over to new owners."},
     {"leftovers", "dynakv_leftovers",
-     "1 while data of slots that the node no longer owns may await cleanup."},
+     "1 while data of slots that the node does not own may await cleanup."},
     {"clock_skew_ms", "dynakv_clock_skew_seconds",
      "Largest wall clock difference to another member, in seconds."},
     {"clock_ahead_ms", "dynakv_clock_ahead_seconds",
