@@ -30,9 +30,10 @@ def render() -> str:
     documented = _documented()
     if undocumented := defaults.keys() - documented.keys():
         raise LookupError(f"the docstring of NodeConfig omits {', '.join(sorted(undocumented))}")
-    rows = []
+    alike: dict[tuple[str, str, str], list[str]] = {}
     for name, (kind, description) in documented.items():
         is_unset = defaults[name] in (None, "", [], {})
         default = "" if is_unset else f"`{json.dumps(defaults[name])}`"
-        rows.append((f"`{name}`", prose(kind), default, prose(description)))
+        alike.setdefault((prose(kind), default, prose(description)), []).append(f"`{name}`")
+    rows = [(", ".join(names), *details) for details, names in alike.items()]
     return table(("Setting", "Type", "Default", "Description"), rows)

@@ -26,14 +26,6 @@ class Limit:
         return self.unit(read(self.path, self.name))
 
 
-def _percent(number: float) -> str:
-    return f"{count(number)} %"
-
-
-def _days(number: float) -> str:
-    return f"{count(number)} days"
-
-
 _OPTIONS = "protocol/config/options.h"
 _NODE = "node/support/node_options.h"
 _BUCKET = "domain/bucket/bucket.h"
@@ -53,7 +45,6 @@ _HTTP = "node/http/http_door.h"
 _HTTP_CONNECTION = "node/http/http_connection.h"
 _RESP_PARSER = "node/resp/connection/resp_parser.h"
 _CERTIFICATES = "adapters/openssl/openssl_certificates.h"
-_CONFIG = "_server/config.py"
 _OVERLOADED = "`Overloaded`."
 
 # fmt: off
@@ -66,9 +57,6 @@ LIMITS = {
         Limit("Value, by default", size, _OPTIONS, "AdmissionOptions::value_bytes_max",
               "`ValueTooLarge`. Setting: `value_bytes_max`."),
         Limit("Value, with any setting", size, _OPTIONS, "kValueBytesHardMax"),
-        Limit("Counter subtotals in a context", count, "domain/object/observation.h",
-              "kObservedSubtotalsMax",
-              "A delete with that context raises `ConditionFailed` if a counter has changed."),
         Limit("Content type", size, _STAMPS, "kContentTypeBytesMax"),
         Limit("Field stamps of a value", size, _STAMPS, "kStampBytesMax",
               "`ValueTooLarge`. Removals are forgotten first."),
@@ -89,29 +77,11 @@ LIMITS = {
     "Clusters and buckets": [
         Limit("Members", count, _LAYOUT, "kMemberCountMax",
               "Each shard and each spare counts, but no removed node."),
-        Limit("Slots", lambda bits: count(2**bits), "base/types.h", r"SLOT_BITS;  // (\d+)"),
         Limit("Replicas (N)", count, _BUCKET, "kReplicasMax", "At most the number of members."),
         Limit("Buckets with their own properties", count, "domain/layout/next_layout.h",
               "kBucketCountMax", "Buckets with the default properties are not limited."),
-        Limit("Buckets dropped or cleared while a member is down", count,
-              "domain/layout/bucket_clears.h", "kClearsMax",
-              "Distinct names, including the last 256 from before. Otherwise not limited."),
         Limit("Bucket name, user name", size, _BUCKET, "kBucketNameBytesMax"),
         Limit("Node name, zone", size, _LAYOUT, "kNameBytesMax"),
-        Limit("Address", size, _OPTIONS, "kAddressBytesMax"),
-        Limit("Capacity of a node", _percent, _LAYOUT, "kCapacityPercentMax",
-              "Of the default. Setting: `capacity`, as a factor."),
-        Limit("Shards of a server", count, "_server/shards.py", "_SHARDS_MAX"),
-        Limit("Strong databases in the status and the metrics", count,
-              "protocol/strong/catch_up/database_replicas.h", "kReportedDatabaseCountMax",
-              "The first by name."),
-        Limit("Hot keys that a node tracks", count, "node/observe/hot_keys.h", "kHotKeyCountMax"),
-        Limit("Users, and buckets, whose traffic a node counts singly", count,
-              "node/observe/traffic_table.h", "kTrafficNameCountMax",
-              "The quietest count together."),
-        Limit("Reported part of a hot key", size, "node/observe/hot_keys.h", "kHotKeyBytesMax"),
-        Limit("Encoded layout", size, _LAYOUT, "kLayoutBytesMax",
-              "Holds members, slot owners, bucket properties and users."),
     ],
     "Strong buckets": [
         Limit("Items and ranges that a transaction reads; items that it writes", count,
@@ -128,11 +98,6 @@ LIMITS = {
               "domain/strong/key_wait.h", "kWaiterCountMax", _OVERLOADED),
         Limit("Time for which a write is retried", duration, "domain/strong/ticket.h",
               "kRetryTimeMax", "A longer timeout is shortened."),
-        Limit("Receipts of a partition's recent writes", size, "domain/strong/receipts.h",
-              "kReceiptBytesMax", f"{_OVERLOADED} Each client has one until its timeout passes."),
-        Limit("Partitions that backups read from one node at a time", count,
-              "protocol/strong/execution/snapshots.h", "kSnapshotCountMax",
-              "The oldest read fails."),
         Limit("Values overwritten in those partitions meanwhile", size, _OPTIONS,
               "StrongOptions::snapshot_bytes_max", "The backup fails, and can be resumed."),
         Limit("Layout version", count, "domain/strong/stamp.h", "kStrongLayoutVersionMax",
@@ -143,67 +108,36 @@ LIMITS = {
               "AdmissionOptions::timeout_max", "A longer one is shortened."),
         Limit("Requests in flight, by default", count, _OPTIONS, "ClientOptions::in_flight_max",
               f"{_OVERLOADED} Argument: `max_in_flight`."),
-        Limit("Requests in flight, with any setting", count, "_client/opening.py",
-              r'"max_in_flight", max_in_flight, 1, ([^)]+)\)'),
-        Limit("Bytes in flight to one node", size, _OPTIONS, "ClientOptions::window_bytes",
-              "Further requests wait in the client."),
-        Limit("Retries, as a share of operations", _percent, _OPTIONS,
-              "ClientOptions::retry_percent", "Plus a burst allowance."),
         Limit("Keys that the sessions of a client remember", count, _OPTIONS,
               "ClientOptions::session_context_count_max",
               "Fewer if contexts are long. A put of a forgotten key adds a sibling."),
         Limit("Reads that a process remembers for unknown fields and stamps", size,
               "_values/read_memory.py", "BYTES_MAX", "A put whose read is forgotten reads again."),
-        Limit("Keys in a page of a scan", count, "_data/requests.py", "PART"),
-        Limit("Items in a page of a range", count, "_data/ranges.py", "PAGE_SIZE_MAX"),
-        Limit("Events in an `explain` record", count, "protocol/messages/client/explain.h",
-              "kEventCountMax"),
     ],
     "Nodes": [
         Limit("Requests in flight", count, _OPTIONS, "AdmissionOptions::in_flight_max",
               f"{_OVERLOADED} Lower while requests are slow."),
         Limit("Bytes in flight", size, _OPTIONS, "AdmissionOptions::in_flight_bytes_max",
               f"{_OVERLOADED} Setting: `in_flight_bytes_max`."),
-        Limit("Lowest `in_flight_bytes_max`", size, _CONFIG,
-              r'"in_flight_bytes_max": \(([^,]+),'),
-        Limit("Scan pages in flight", count, _OPTIONS, "ScanOptions::in_flight_max", _OVERLOADED),
-        Limit("Connections in their handshake", count, _NODE, "connection_count_max",
-              "A further one displaces an older one, or is closed. The limit on open files and "
-              "the setting `client_count_max` bound the connected clients."),
-        Limit("File descriptors that connections leave free", count,
-              "adapters/asio/asio_descriptors.h", "kDescriptorReserveMax",
-              "An eighth of the process's limit if that is less. The Redis and HTTP ports leave "
-              "twice as many. Below half of it, connections are closed."),
-        Limit("Time to complete a handshake", duration, _NODE, "handshake_timeout"),
-        Limit("Unsent output on a connection", size, _NODE, "output_bytes_max",
-              f"Replies with values become {_OVERLOADED}"),
         Limit("Time in which a peer reads no output", duration, _NODE, "output_stall_timeout",
               "The connection is closed."),
         Limit("Stored hints", size, _OPTIONS, "HintOptions::bytes_max",
               "Only hints that a quorum needs are accepted, until the disk is nearly full. "
- "Anti-entropy repairs the owner."),
+              "Anti-entropy repairs the owner."),
         Limit("Age of an owner's oldest hint", duration, _OPTIONS, "HintOptions::age_max",
               "The same, for the hints of that owner."),
         Limit("Reserved disk space", size, "adapters/rocksdb/rocksdb_setup.cc", "kReserveBytesMax",
               "Less on small disks, and more while compactions need it. Puts that would use it "
               "fail with `DiskFull`."),
-        Limit("Lowest `compaction_rate_max` above 0", size, _NODE, "kCompactionRateMin",
-              "Per second."),
-        Limit("Highest `slow_request`", duration, _CONFIG, r"self\.slow_request, 0, ([^)]+)\)"),
         Limit("Message from a client", size, _OPTIONS, "kClientMessageBytesMax"),
         Limit("Message from a node", size, _OPTIONS, "kMessageBytesMax",
               "Bounds all siblings of a key together."),
-        Limit("Error message", size, _OPTIONS, "kErrorTextBytesMax", "Longer ones are truncated."),
     ],
     "Security": [
         Limit("Users", count, _USERS, "kUserCountMax"),
         Limit("Grants of a user", count, _USERS, "kGrantCountMax"),
-        Limit("User name or password at login", size, "_common/arguments.py", "LOGIN_BYTES_MAX"),
         Limit("Node or user name in `dynakv certs`", size, _CERTIFICATES,
               "kCertifiedNameBytesMax"),
-        Limit("Hosts in `dynakv certs node`", count, _CERTIFICATES, "kCertifiedHostCountMax"),
-        Limit("Validity in `dynakv certs`", _days, "adapters/openssl/openssl_certificates.cc",
-              "kDaysMax"),
         Limit("Certificate chain of a peer", size, "adapters/openssl/openssl_context.cc",
               "kChainBytesMax"),
     ],
@@ -211,17 +145,10 @@ LIMITS = {
         Limit("Connections", count, _HTTP, "kHttpConnectionsMax"),
         Limit("Request line; header fields; chunk extensions with trailer fields", size,
               "adapters/beast/beast_http.h", "kHttpRequestBytesMax", "Each. Status 414 or 400."),
-        Limit("Pipelined requests", count, _HTTP_CONNECTION, "kHttpAtOnceMax",
-              "Status 429. Requests to the HTTP API do not count."),
-        Limit("Unsent output on a connection", size, _HTTP_CONNECTION, "kHttpUnsentBytesMax",
-              "Further requests wait."),
-        Limit("Time until the first request", duration, _HTTP_CONNECTION, "kHttpPatience"),
         Limit("Time between requests", duration, _HTTP_CONNECTION, "kHttpIdleMax",
               "With TLS, a request without credentials ends its connection."),
         Limit("Time to send a body; time to produce a response", duration, _HTTP_CONNECTION,
               "kHttpPageMax", "Status 408; status 504."),
-        Limit("Delay after a failed login", duration, "node/http/http_router.h", "kHttpLoginDelay",
-              "The connection is then closed."),
     ],
     "HTTP API": [
         Limit("Connections, instead of the limit above", count, _HTTP, "kHttpApiConnectionsMax",
@@ -230,8 +157,6 @@ LIMITS = {
               "kHttpLineBytesMax", "Status 414."),
         Limit("Request body", size, "node/api/http_api.h", "kApiBodyBytesMax",
               "Status 413. Twice `value_bytes_max` if that is more."),
-        Limit("Scans or range reads for one page", count, "node/api/paging.h",
-              "kRequestsPerPageMax", "The page is then short, and `next` continues it."),
         Limit("Nesting of JSON", count, "node/api/documents.h", "kJsonDepthMax"),
         Limit("Elements of JSON", count, "node/api/documents.h", "kJsonElementCountMax"),
         Limit("Operations in a batch", count, "node/api/routes.h", "kBatchOperationCountMax"),
@@ -251,12 +176,8 @@ LIMITS = {
         Limit("Inline command", size, _RESP_PARSER, "kRespLineBytesMax"),
         Limit("Reply", size, "node/frontend/caller.h", "kResponseBytesMax"),
         Limit("Pattern", size, "node/resp/arguments.cc", "kPatternBytesMax"),
-        Limit("Keys of one connection in flight", count, "node/resp/connection/pipeline.h",
-              "kPipelineDepth", "Further ones wait."),
         Limit("Time to authenticate", duration, "node/resp/connection/resp_frontend.cc",
               "kLoginTimeout"),
-        Limit("Delay after a failed login", duration, "node/resp/connection/connection_commands.cc",
-              "kLoginDelayFirst", "Doubles with each failure of the connection, up to five times."),
         Limit("Time in which a client neither reads its replies nor sends", duration,
               "node/resp/connection/resp_frontend.cc", "kReplyStallTimeout",
               "The connection is closed."),
@@ -287,26 +208,16 @@ LIMITS = {
               "kProgramReplyBytesMax"),
         Limit("Time for which it is retried", duration, "node/resp/execution/strong_executor.h",
               "kStrongTimeout", "`TRYAGAIN` or `INDOUBT`; a worker is disconnected."),
-        Limit("Time for which a worker's host is remembered in an outage", duration,
-              "node/resp/connection/worker_hosts.h", "kWorkerHostTime"),
-        Limit("Such hosts", count, "node/resp/connection/worker_hosts.h", "kWorkerHostCountMax",
-              "Workers of further ones may get `TRYAGAIN` after they reconnect."),
         Limit("Key that Python or HTTP reads at once", size, "protocol/containers/shown.h",
               "kShownContainerBytesMax", "With 64 bytes for each element. `ValueTooLarge`."),
         Limit("`COUNT` of a scan", count, "node/resp/arguments.h", "kScanPageCountMax",
               "A larger one is lowered."),
-        Limit("Scan cursors that a node remembers", size, "node/resp/data/scan_cursors.h",
-              "kCursorBytesMax", "A scan with a forgotten one starts again."),
         Limit("Watched keys of a connection", count, "node/resp/connection/session.h",
               "kWatchedKeyCountMax"),
         Limit("Blocked clients", count, "domain/strong/key_wait.h", "kWaiterCountMax",
               "For all databases of one proposer. Further ones retry."),
         Limit("Keys that one command waits for", count, "node/resp/data/data_commands.h",
               "kAwaitedKeyCountMax"),
-        Limit("Elements that a negative count draws at random", count, "node/resp/arguments.cc",
-              "kRepeatCountMax"),
-        Limit("Product of the lengths in `LCS`", count, "node/resp/data/lcs_command.cc",
-              "kLcsCellCountMax"),
     ],
     "Watches": [
         Limit("Watches registered at a node", count, "protocol/requests/watch_registry.h",
@@ -315,8 +226,6 @@ LIMITS = {
               "kClientWatchCountMax",
               "Further watchers poll. A registration causes one notice of a change, however "
               "slow its client is."),
-        Limit("Polling interval while a minority of the owners cannot notify", duration,
-              "protocol/client/watch_table.h", "kWatchBackoffMax", "Or `every`, if it is longer."),
     ],
     "Indexes": [
         Limit("Indexes of a bucket", count, _INDEXES, "kBucketIndexesMax"),
@@ -330,8 +239,6 @@ LIMITS = {
         Limit("Elements of one field", count, _ENTRIES, "kFieldTermsMax", "The same."),
         Limit("Depth of a value", count, "base/json_events.h", "kJsonDepthMax",
               "A deeper one is not indexed."),
-        Limit("Keys with siblings that a query returns only once", count,
-              "domain/index/index_query.h", "kReturnedKeysMax"),
     ],
     "Change feeds": [
         Limit("Feeds of a cluster", count, "domain/layout/feeds.h", "kFeedCountMax"),
@@ -342,10 +249,6 @@ LIMITS = {
     "Files and tools": [
         Limit("Backup name", size, "protocol/messages/admin/backup_messages.h",
               "kBackupNameBytesMax", "Letters, digits, `.`, `-` and `_`; no leading dot."),
-        Limit("Path of a backup", size, _OPTIONS, "kPathBytesMax"),
-        Limit("Configuration file", size, "_server/config_file.py", "_FILE_BYTES_MAX"),
-        Limit("Lines searched for the header of an imported table", count, "_import/table_input.py",
-              "_TITLE_LINES_MAX"),
         Limit("Nodes of a `Simulation`", count, "bindings/sim/bind_sim.cc", "kNodeCountMax"),
     ],
 }
@@ -368,6 +271,17 @@ INTERNAL = frozenset(
     """.split()  # noqa: SIM905
 )
 
+# Bounds that programs rarely reach, or that another page states.
+RARE = frozenset(
+    """
+    kAddressBytesMax kCapacityPercentMax kCertifiedHostCountMax kClearsMax kCursorBytesMax
+    kDescriptorReserveMax kErrorTextBytesMax kHotKeyBytesMax kHotKeyCountMax kHttpAtOnceMax
+    kHttpUnsentBytesMax kLayoutBytesMax kObservedSubtotalsMax kPathBytesMax kReceiptBytesMax
+    kReportedDatabaseCountMax kRequestsPerPageMax kReturnedKeysMax kSnapshotCountMax
+    kTrafficNameCountMax kWatchBackoffMax kWorkerHostCountMax
+    """.split()  # noqa: SIM905
+)
+
 
 def unclassified() -> set[str]:
     """Return the bounds that a header of the server exports and this file does not mention."""
@@ -377,7 +291,8 @@ def unclassified() -> set[str]:
         if not path.is_relative_to(CORE / "sim")
         for name in re.findall(r"(?m)^inline constexpr \S+ (k\w+Max) =", path.read_text("utf-8"))
     }
-    return exported - INTERNAL - {limit.name for group in LIMITS.values() for limit in group}
+    listed = {limit.name for group in LIMITS.values() for limit in group}
+    return exported - INTERNAL - RARE - listed
 
 
 def render() -> str:

@@ -1,4 +1,30 @@
-"""The files of a cluster backup. This is a stored format: see docs/reference/formats.md."""
+r"""The files of a cluster backup. This is a stored format: see docs/reference/formats.md.
+
+A manifest is a JSON object with `format`, `version`, `backup`, and `sha256`: the digest of `backup`
+as ASCII JSON with sorted keys and no spaces. `backup` has these fields:
+
+    id, cluster, member_count           the backup's random ID, the cluster's ID and its size
+    started_at, finished_at, warnings   times in ISO 8601, and texts for the operator
+    defaults, properties                the default bucket properties, and those of single buckets
+    indexes                             those of each bucket that has any; absent if there are none
+    users                               by name: `grants`, as pairs of a right and a bucket pattern,
+                                        and `password_sha256` in hex
+    buckets                             all names, in the order in which they are saved
+    chunks                              for each: `file`, `bytes`, `bucket` and the number of `keys`
+
+A decompressed chunk begins with one line of JSON: `backup` (the ID), `previous` (the name of the
+chunk before), `bucket`, `keys`, and `last_key` in hex. It lets a backup be resumed, or read without
+its manifest. Records follow, in the order of a scan (node/disk/backup_records.h). Each object is
+encoded as in a data directory, so it carries its own version and kind.
+
+From version 2, a bucket's items are saved like a further bucket, under their keyspace and stored
+keys (domain/object/item_key.h). In JSON, the keyspace's last byte is written as \udcff.
+
+From version 3, the `last_key` of a chunk that ends within a strong partition is a placeholder, and
+a backup resumes before that chunk. A container of a single-partition bucket is one or more
+consecutive records with the same key, which may span chunks. Each object holds a part of its
+elements (domain/strong/container_part.h), and `keys` counts only the last.
+"""
 
 from __future__ import annotations
 

@@ -2,7 +2,19 @@
 
 A stamp is a hybrid timestamp, like `Sibling.written_at_packed`. Each write gives one stamp, which
 is higher than all that it has read, to the fields that it changes or removes. Fields are named as
-in the stored JSON. This is a stored format: see docs/reference/formats.md.
+in the stored JSON.
+
+The stored format is the JSON array `[writes, record]`, compressed with zlib from 160 bytes on.
+`writes` lists the stamps in ascending order. Each is Unix milliseconds times 65,536, plus
+microseconds times 64, plus a tie-breaker, or `[stamp, actor, counter]` with the dot of its write.
+`record` is `[base, fields]` or `[base, fields, cleared]`, whose numbers are indexes into `writes`:
+
+    fields    by name: a stamp, or the `record` of a nested object. A name that the value lacks is
+              a removal.
+    base      the stamp of the value's other fields
+    cleared   when all other fields were removed
+
+A value with unreadable stamps counts as one without stamps.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@
 // uses the last good answer. A lookup outlives the dial that began it, and later dials share it.
 // Asio's own asynchronous resolver runs one lookup at a time, and its shutdown waits for that one.
 //
+// The name server may learn a restarted container's address late, so a node also tries the address
+// from which its peer has connected.
+//
 // Threads: that of its reactor. Each lookup has a detached thread.
 #pragma once
 

@@ -1,4 +1,8 @@
 // A second stack for the calling thread, and the switch between the two.
+//
+// It uses the C library's user contexts, and on Windows the system's fibers. Boost.Context supports
+// sanitizers only in a special build of that library, so the sanitized tests would not run the code
+// that ships.
 #pragma once
 
 #include <cstddef>

@@ -3,6 +3,10 @@
 // Each sibling holds one entry in its value. Entries never change: an operation erases some and
 // adds others, so the join of siblings is also the join of counters, sets and maps.
 //
+// Totals have 128 bits, because one actor's share can exceed 64 bits while the counter does not. A
+// restore or an import writes a counter as a value and a subtotal of zero, so that two concurrent
+// ones do not add up.
+//
 //   entry    := tag:u8 [field:string] body      a field follows if bit 7 of the tag is set
 //   value    := byte*                           tag 0
 //   member   := byte*                           tag 1

@@ -5,6 +5,16 @@
 // value becomes a *stub*: an entry with the same dot and timestamp, which loses a join with the
 // full entry. An extension travels with its whole object, and so restores the value.
 //
+// A value that has replaced others becomes a stub only if the oldest of them was written after the
+// node last gained or lost contact with a member. Otherwise an unreachable owner could extend a
+// replaced value, and the join would leave only the stub. This keeps at most one value for each key
+// that existed when the outage began. Integers and values below 16 bytes stay: little would be
+// saved, and a counter needs its value beside its subtotals.
+//
+// A full owner may refuse the repair that makes copies equal, as reaping requires. A round then
+// only confirms that every copy and hint of the key has expired, and turns all its entries into
+// stubs, which the full owner accepts.
+//
 // Invariant: nothing becomes a stub that a node could extend without holding it (I32). Unless
 // all members confirm the expiry, that rules out members, fields, and a value that has replaced one
 // which such a node may hold.

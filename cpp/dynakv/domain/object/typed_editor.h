@@ -1,4 +1,20 @@
 // Reads and changes an object of a `crdt` bucket (docs/internals/data-types.md).
+//
+// Beyond the rules on that page:
+// - An increment continues its run, and never folds a mark into a new run: a concurrent reset would
+//   then miss the older increments. A new mark replaces older marks of its run only.
+// - Only a run's own actor, or a reap round, drops a mark that has no subtotal. In a healthy
+//   cluster one actor makes all increments and resets, so no mark is ever written. Subtotals of
+//   retired actors stay until the next reset.
+// - A plain put writes a deadline even if it is "never", so that it cannot inherit a concurrent
+//   one.
+// - A write first erases entries of a hidden type, and deadlines without data that have not passed.
+// - When a key starts anew, its deadline and older entries *lapse* for every reader, but stay
+//   stored. A deadline's own timestamp is at least that of every entry it saw, so a fast clock
+//   cannot exempt one. A run that continues across an unseen deadline keeps its whole total.
+// - A delete by context leaves a mark for each run that has continued since the read. The run's
+//   total at that time exists only in the client's context token (observation.h), because old
+//   subtotals on the nodes would have no bound. Without that total, the delete is refused.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,12 @@
 // Write IDs, and the markers by which a retry voids its earlier attempts (I45).
 //
+// A marker takes 15 bytes, and a write that is not retried takes none.
+// - Clients receive no markers, and reaped contexts keep none: a session that held one would be
+//   stale once it is dropped.
+// - A reap round drops the markers of a key, since it proves that nothing holds a void value.
+// - A context of 128 entries gets no marker: that of a key that never rests is never shortened.
+// - `lww` objects get none. They keep only the winning dot, and the retry has the later timestamp.
+//
 //   write_id := write:56 is_new_name:1 attempt:7       from the highest bit to the lowest
 //   marker   := the version vector entry (write << 8, 2^48 + attempt)
 //

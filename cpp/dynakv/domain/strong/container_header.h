@@ -5,6 +5,10 @@
 // has an ID, and its records are items of the partition (partition_name.h), so a change costs the
 // same at any size. Deleting or renaming the key touches only the header.
 //
+// Tombstones are not reaped while a member is down, so a queue must not scan them. A list knows its
+// ends, a sorted set keeps bounds on its live scores, and a small container with many erased
+// records is copied to a new ID, unless they are more than 16,384.
+//
 //   header := id:string type:u8 count:varint bytes:varint erased:varint first:u64
 //             low:string high:string (name:string value:string)*
 #pragma once

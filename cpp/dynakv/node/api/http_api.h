@@ -1,5 +1,8 @@
 // The data API under /v1: routes each request to its handler (routes.h) and collects the responses.
 //
+// A batch omits the results of reads that do not fit into the budget, never those of writes.
+// Connections with unsent results of writes are evicted last.
+//
 // Threads: the node's.
 #pragma once
 

@@ -4,6 +4,10 @@
 // After a stall, the loop *catches up*: it reads until its sockets and accept queues are empty.
 // All input that is pending until then counts as having waited through the stall.
 //
+// The front ends hold pending input for 200 ms and keep reading, because a close arrives behind the
+// data. The HTTP API also refuses writes whose `timeout` has passed since the stall began, because
+// a proxy may keep its connection open.
+//
 // Threads: the node's.
 #pragma once
 

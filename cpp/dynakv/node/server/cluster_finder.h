@@ -6,6 +6,9 @@
 // name, its members become contacts, or the node must give up the cluster that it has formed
 // meanwhile (protocol/membership/former_cluster.h).
 //
+// Delaying every first start to listen for a former cluster was rejected, because clients of a new
+// single node would fail during the delay.
+//
 // Threads: the node's.
 #pragma once
 

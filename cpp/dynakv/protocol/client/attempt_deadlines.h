@@ -7,6 +7,9 @@
 //
 // A deadline that takes the whole timeout leaves no time to move. So before a write joins a queue
 // that is far longer than any measured one, a probe with a sixteenth of its size measures the link.
+//
+// A coordinator tells the client what it has stored of a write that is overdue or has a distant
+// deadline, which ends that deadline.
 #pragma once
 
 #include <cstddef>

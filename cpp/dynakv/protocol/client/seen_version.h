@@ -1,4 +1,14 @@
 // What a session knows about one key, and whether a read is consistent with that (I12).
+//
+// A delete creates no dot, so contexts cannot show that a read missed one. The session therefore
+// also remembers which of the covered dots still had values. Owners remember the contexts of reaped
+// tombstones and pass them on in recovery and moves, so a session can tell a reaped key from a lost
+// write.
+//
+// A read that is behind its session is repeated against all owners, and then fails as stale. A read
+// that was merely overtaken by a concurrent write of the same session is retried. Returning the
+// older value would be unsafe, because the next write would replace a value that the caller never
+// saw.
 #pragma once
 
 #include <algorithm>

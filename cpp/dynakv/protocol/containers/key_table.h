@@ -2,6 +2,8 @@
 //
 // A set or map that a client wrote as the entries of one record reads as a container too, and
 // becomes one with its first change here. Changes to containers reach the records at commit().
+//
+// The tombstone of a key keeps its last version, which WATCH compares.
 #pragma once
 
 #include <cstddef>

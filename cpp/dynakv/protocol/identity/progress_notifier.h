@@ -3,6 +3,10 @@
 // A write that is replicated before its step is synced names only the last synced step, because the
 // coordinator may still lose this one. Later writes report it. After the last write of a burst a
 // ProgressNotice does, or no peer could detect a rollback to just before that write.
+//
+// The notice follows the last write by up to 100 ms. If the coordinator crashes before that and is
+// restored to just before that step, only anti-entropy repairs it. Its actors are retired in any
+// case.
 #pragma once
 
 #include <span>

@@ -9,6 +9,10 @@
 // the poll. The agreed time is stored, and is valid for as long as the steady clock is: until the
 // machine reboots.
 //
+// Each poll discards the earlier answers: two clocks that were wrong one after the other must not
+// form a majority. A node without an agreed time adopts that of any member, which settles the tie
+// between two clocks when a third member is down.
+//
 // Invariant 1: a request waits at most for the length of one poll.
 // Invariant 2: while clocks run steadily and agree, the keeper sends and stores nothing.
 #pragma once

@@ -7,6 +7,10 @@
 // New requests avoid a *sick* node where another can serve them. If it is also *stalled*, pending
 // requests stop waiting for it. Neither state makes a node refuse a request.
 //
+// While a large message arrives, its receiver sends a notice every 100 ms. These notices count as
+// answers, so a thin link is not a symptom. A node recovers after several prompt probes, of which
+// the last is large, since a link may drop only large packets. Each relapse doubles their number.
+//
 // Invariant: a node is unresponsive or slow only in comparison with others that have answered.
 #pragma once
 

@@ -4,6 +4,10 @@
 // Interpreter runs it against a Partition, which yields a reply and effects. The protocol knows
 // neither the language of operations nor the form of their replies, and an interpreter does not
 // know how a kind of bucket stores and replicates its data.
+//
+// The owner leaves a read to its sender if the result would be larger than the object, or if the
+// step's reads have already decoded 1 MiB. Reads thus cost a step bounded time, and no more memory
+// than gets.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,6 @@
 // When a node frees expired values by itself, in its replicas and in its hints (I49).
+//
+// It makes stubs only after a minute without reap rounds, or when space is short.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,10 @@
 // The clients' registrations for changes of this node's records.
 //
+// A new layout ends all registrations, which covers moves, clears and revoked rights. An expiry
+// stores nothing, so the client sets a timer for it. Reaping sends no notice, and neither does the
+// tombstone that a read of an absent strong key stores; otherwise reads and reaping would keep
+// causing each other.
+//
 // Invariant 1: a confirmed registration ends with a notice in the step that next stores its record
 // or adopts a layout, unless its client has cancelled it or is gone. Invariant 2: that notice is
 // the only one, so a client receives at most two messages for each of its requests.

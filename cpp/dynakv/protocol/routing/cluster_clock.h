@@ -4,6 +4,10 @@
 // A clock is represented by its offset from this node's steady clock, in milliseconds. The offset
 // of a correct clock is constant, so readings that were taken at different times can be compared.
 //
+// While the time is disputed, a write is also refused if its own `expires_at` lies between the
+// earliest and the latest clock. A write to a `crdt` bucket then needs R owners, since it must know
+// the key's deadline.
+//
 // Invariant 1: only a majority, or a member that reports its agreed time, changes the agreed time.
 // Invariant 2: the delay of an answer never moves the agreed time. An answer bounds a clock from
 // both sides, and counts for the value within those bounds that is closest to the present time.

@@ -1,5 +1,8 @@
 // Which owner coordinates a write outside a strong bucket. Clients and nodes apply the same rules,
 // so that a key's conditions and rewrites meet at one node, which applies them one at a time (I44).
+//
+// With several datacenters, a local quorum uses the first owner in its own datacenter. In a `crdt`
+// bucket, a condition never does, and other writes always do, except `delete(overwrite=True)`.
 #pragma once
 
 #include <algorithm>

@@ -2,6 +2,10 @@
 // are: clear() hides them, and erase_some() erases them later. Everything that reads objects or
 // hints goes through this store, so no machine ever sees a hidden record.
 //
+// It uses point deletes, since DeleteRange is unsafe (docs/internals/storage.md). The first write
+// to a hidden slot erases it at once, so a slot never mixes old and new records. If corruption
+// prevents that, the slot stays hidden and each new record is listed as kept.
+//
 // Invariant 1: after clear(), no earlier record of the bucket is returned again, also after a
 // restart. Invariant 2: a record that is written after clear() is neither hidden nor erased.
 #pragma once

@@ -5,6 +5,9 @@
 // It also shows when the file system refuses space that it reports as free, as at a quota: the disk
 // counts as full while the ballast cannot be made.
 //
+// It is resized every 250 ms, so a node that is killed right after a burst of writes, and whose
+// disk is then filled, may need space to start.
+//
 // Threads: follow() one; the rest any.
 #pragma once
 

@@ -1,5 +1,10 @@
 // One connection as a machine with bytes in and bytes out: it has no socket and reads no clock.
 //
+// An operation's 5 s include its time in the service's queue. So while large values fill the
+// service's window, a pipeline starts only its first command. A request keeps at most 32 MiB of the
+// objects that it reads together, and a pipelined command that is not the first 1.5 MiB; they read
+// the rest again later.
+//
 // Invariant 1: replies leave in the order of the commands. Invariant 2: a command starts only when
 // all earlier ones that share a key with it have ended, unless both only read; others may pass it
 // meanwhile. Small writes that have waited for one key start as one. A command that blocks, or has

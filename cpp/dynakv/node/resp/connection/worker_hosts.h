@@ -5,6 +5,9 @@
 // where another would get TRYAGAIN or INDOUBT. Its program then sends ordinary commands, such as a
 // heartbeat, on other connections, which are recognized by their host. Clients repeat a command
 // after a lost connection, so one that may have been applied must be safe to repeat.
+//
+// A null reply at the timeout would claim that the list is empty, and replacing TRYAGAIN for all
+// clients would take from them the knowledge that nothing was applied.
 #pragma once
 
 #include <cstddef>

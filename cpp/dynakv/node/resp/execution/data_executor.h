@@ -8,6 +8,9 @@
 // older release, or a read would cost its step too much. Its steps are then sent as they are.
 // A script has no trial, and is a write that reads.
 // A command also runs here if no majority can be reached, since it may turn out to write nothing.
+//
+// The first write of a command that runs here is conditional on the key's context and its number of
+// entries. A removal makes no dot, so the context alone would not detect it.
 #pragma once
 
 #include <cstddef>

@@ -2,6 +2,10 @@
 //
 // A program is retried under its receipt until kStrongTimeout, so a failover only delays it. Its
 // publications are sent before its replies.
+//
+// A script travels with each call, so the proposer needs no script cache and a failover loses none.
+// A read of a database that does not exist yet first asks a majority of its future owners, since
+// another node may just have created it.
 #pragma once
 
 #include <optional>

@@ -4,6 +4,11 @@
 // same page confirms it; any other returns its own. So a page takes one round trip, whether or not
 // the owners agree. After the reply, owners with stale items are repaired.
 //
+// One owner may list a value before its delete arrives, and another nothing after the tombstone was
+// reaped. Every member seals a reap round between those moments, so a coordinator that has sealed
+// one reads differing pages again. Repairs carry the oldest reap epoch of their pages. Unlike a
+// get, a range read never blocks reaping, or a busy queue would keep its tombstones.
+//
 // Invariant 1: a page covers only keys that R owners have listed (item_pages.h). Fallbacks never
 // count. Invariant 2: consecutive pages leave no gap, and each one makes progress. Invariant 3: the
 // work and memory for a page are bounded (ScanOptions), whatever the collection holds.

@@ -4,6 +4,10 @@
 //
 // Memory suffices: after a restart, a loss or a new layout, SlotCopier ends the ballots of all
 // earlier votes before it copies.
+//
+// Reads switch only when all new owners are complete, so their votes need to be true only by then.
+// An owner that is only in the coming group therefore votes without being whole, while the slot is
+// incomplete there.
 #pragma once
 
 #include <cstddef>

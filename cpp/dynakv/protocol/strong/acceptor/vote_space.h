@@ -3,6 +3,10 @@
 // The effects of a proposal must be decided before anything else happens in its partition. One that
 // no majority stores therefore blocks reads and deletes too. So the proposer *probes* before a
 // doubtful one: it asks the owners what they would store, and refuses the writes if that is less.
+//
+// A full owner stores heads of up to 4 KiB and removals of up to 1 MiB. A pop is no removal,
+// because its receipt holds the popped elements. If disks fill after the probe and the head does
+// not fit, the partition waits for space.
 #pragma once
 
 #include <cstddef>

@@ -6,6 +6,12 @@
 // Without such owners the slot stays incomplete, until an operator accepts the loss.
 //
 // A *cycle* asks each source once for the slots of one bucket. The buckets take turns.
+//
+// The Merkle trees of a busy partition never match, so each source would send all of it. Recovery
+// and this class therefore skip a partition that fills a whole page. The node catches up from one
+// source instead, at `recovery_rate_max`, and completes the slot only when it is whole at each
+// source's applied stamp. After an accepted loss, it still merges all sources. A copy continues
+// under the next layout only if that changes no owners and clears no bucket.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,10 @@
 // Turns the queued operations of a partition into one proposal. With a fiber, a long program takes
 // several steps; destroying the execution in between discards all that it has done.
+//
+// A *unit* of work is a record or 1 KiB. A program is suspended after 2,048 units or 10 ms of Lua.
+// It is discarded at its deadline, or if the slot's ballot has changed, which a lost record or a
+// new layout also causes. Encoding, storing and reading one head are not sliced, nor is sorting a
+// reply.
 #pragma once
 
 #include <memory>

@@ -2,6 +2,8 @@
 // containers, and flushed keys. A compaction filter could not do it: it would break the Merkle
 // trees.
 //
+// A flush records its stamp in the head, and keys with an earlier version count as deleted.
+//
 //   marker := id:string next:byte*       a container, and the first name that may be left of it
 #pragma once
 

@@ -2,6 +2,12 @@
 //
 // After a write, the key's waiters run one at a time by rank, for as long as the key exists. So one
 // pushed element wakes one waiter, and a waiter for another type does not hold up the next.
+//
+// A request that waits for a lock or a key may be at any proposer, or between two attempts. Its
+// sender therefore withdraws it by a retry under the same ticket that takes nothing
+// (ClientSession::withdraw). If an earlier attempt has succeeded, the retry returns its receipt.
+// Otherwise it leaves a receipt of its own, which stops every earlier attempt, also one at a
+// proposer that was paused.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,6 @@
 // Executes one request of a transaction (domain/strong/transaction.h) on a draft.
+//
+// While the head's stamp is unchanged, a read skips the validation.
 #pragma once
 
 #include <cstddef>

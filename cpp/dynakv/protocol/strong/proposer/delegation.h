@@ -1,4 +1,7 @@
 // Decides whether a proposer should pass its requests to another owner, and to which.
+//
+// After three lost ballots, a proposer relays its requests for 5 s, since rivals could otherwise
+// use up the layout's ballots within hours.
 #pragma once
 
 #include <map>

@@ -8,6 +8,9 @@
 // An idle partition has no state here, once its last decision is announced.
 // It is open if its stored head has the present ballot.
 //
+// The next head announces a decision. The proposer sends `decided` only if none follows within 10
+// to 30 ms, if the effects are large, under a new layout, or if it is stopping.
+//
 // Invariant 1: a head of the present ballot is decided unless its accept is in progress. So giving
 // up an accept gives up the ballot. Invariant 2: each request gets one reply, or is delegated.
 // Invariant 3: an error says `in_doubt` if the request was part of any accept.

@@ -4,6 +4,8 @@
 //
 // Both describe the stored records, so they do not depend on ballots or drafts. PartitionStore
 // reports each record that appears or goes, and has them forgotten after a loss or a new layout.
+//
+// Copies, and the check that a partition is empty, skip no tombstones.
 #pragma once
 
 #include <cstddef>

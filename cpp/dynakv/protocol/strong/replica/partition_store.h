@@ -1,6 +1,19 @@
 // This node's replicas of strong partitions. Every record, whether it is a vote, an effect or a
 // repair, is stored through this class.
 //
+// A step whose only changes are the effects of a stored head is not synced, and nothing waits for
+// it, because that head still holds them. The step that replaces the head is synced, and a reap
+// round syncs first. Such a step takes no number, so its loss is no rollback. Pages and opens may
+// report an unsynced applied stamp, which is a fact about decisions.
+//
+// Effects of more than 8,192 units, or 2,048 if they exceed 2 MiB, are applied in slices, during
+// which the owner neither votes nor proposes for the partition.
+// - The applied stamp moves with the last slice, and a lost record ends the slices.
+// - A lagging owner does not apply the last effects of its run again, or each repetition of the
+//   next head would restart the slices.
+// - A head that arrives by another route and names these effects as its base has the rest applied
+//   at once.
+//
 // Invariant 1: a record is replaced only by one with a higher stamp. Invariant 2: when two heads
 // meet and one names the other's effects as its base, those effects are applied first. So repair
 // can spread votes like any record, and never discards the only copy of decided effects. Invariant

@@ -1,6 +1,14 @@
 // The names that recent effects have written in large partitions, so that a replica can catch up
 // without a scan. They are kept only in memory, and the oldest are evicted first.
 //
+// A partition is large from 1,024 items. A page of a copy takes its names from here. It still holds
+// the present records, and proves the applied stamp.
+// - Effects whose base is not `end` start afresh, and eviction raises `floor`.
+// - Effects add all their names, also of records that repair has stored first.
+// - A page never proves `end`, and is refused if a reap round has overtaken it.
+// - The source scans unless `floor` is at most the copier's applied stamp, and `end` at least its
+//   own.
+//
 // Invariant: a partition's generations hold every name of its effects in (floor, end].
 #pragma once
 

@@ -3,6 +3,11 @@
 // Ordinary buckets copy everything if the node may have missed a move. That would make a strong
 // slot permanently unavailable if two of its owners do it at once, so these rules are narrower.
 // They rely on the fact that a move ends only when every remaining owner has taken part.
+//
+// A node cannot vouch for its slots if it missed the end of a move, or three layouts, before the
+// removal of a dead member: it may have lost a slot in a move, and inherited it again. Together
+// with the dead member, that can be a majority. Accepting the loss then loses nothing, since the
+// node still has its data.
 #pragma once
 
 #include "dynakv/domain/layout/layout.h"

@@ -6,6 +6,12 @@
 //
 // Without strong buckets, this machine stores nothing.
 //
+// A node that finds its directory moved or copied does not vote until every member has checked it
+// for a rollback. After other restarts the check has its usual timeout, because a node would
+// otherwise need all members in order to start. With `durability = "os"`, a rollback within the
+// last run cannot be told from a power loss, which loses no votes. Steps that a failed sync has
+// lost count as a rollback.
+//
 //   "voter"    := votes_since:u64 generation_min:u64 awaits_members:u8
 //   "backlog/" := since:u64 to_copy:string lacking:string          bits_of() each set
 #pragma once
