@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import re
+import shlex
 from pathlib import Path
 
 import pytest
+
+from tests.inner_runs import WARNINGS_FAIL
 
 pytest_plugins = ["pytester"]
 
 
 @pytest.fixture
 def inner(pytester: pytest.Pytester) -> pytest.Pytester:
-    pytester.makeini("[pytest]\naddopts = --strict-markers -W error -p no:asyncio\n")
+    pytester.makeini(
+        f"[pytest]\naddopts = --strict-markers -p no:asyncio {shlex.join(WARNINGS_FAIL)}"
+    )
     return pytester
 
 

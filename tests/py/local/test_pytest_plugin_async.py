@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.inner_runs import WARNINGS_FAIL
+
 pytest_plugins = ["pytester"]
 
 LEDGER = Path(__file__).resolve().parents[3] / "examples/fenced_ledger.py"
@@ -83,7 +85,7 @@ def test_async_tests_run_with_any_plugin(pytester, runner):
     mark, arguments = RUNNERS[runner]
     pytester.makepyfile(test_it=SOURCE.format(mark=mark))
     result = pytester.runpytest_inprocess(
-        "-W", "error", "-W", "ignore::pytest.PytestConfigWarning", *arguments
+        *WARNINGS_FAIL, "-W", "ignore::pytest.PytestConfigWarning", *arguments
     )
     result.assert_outcomes(passed=5, failed=2)
     result.stdout.fnmatch_lines(["FAILED*test_failing*", "FAILED*test_too_long*"])
