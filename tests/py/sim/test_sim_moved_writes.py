@@ -290,3 +290,61 @@ def test_a_node_that_is_killed_during_a_load_fails_no_put(conflict, count, size,
         return await kv.get_many(rows)
 
     assert [len(found.value) for found in sim.run(main()).values()] == [size] * count
+
+
+def after_a_retry_that_is_out_of_reach():
+    """Return a simulation and a writer whose put of `k` is now known only by its first attempt."""
+    sim = dynakv.Simulation(5, seed=1)
+    first, second, third = sim.where("k")
+    holders = [second, *(node for node in range(5) if node not in sim.where("k"))]
+    kv = sim.client("app", via=first)
+    kv.put("k", b"old")
+    sim.run_for(2)
+    sim.partition([first], [third, *holders])
+    sim.partition([first], ["app"], one_way=True)
+    sim.partition([third], [*holders, "app"])
+    kv.put("k", b"moved", timeout=20)
+    return sim, kv, holders
+
+
+def lose(sim, holders):
+    for node in holders:
+        sim.crash(node)
+    sim.heal()
+    sim.run_for(8)
+
+
+@pytest.mark.parametrize("later", [[b"later"], []])
+@pytest.mark.parametrize("puts_between", [0, 2])
+def test_a_write_replaces_a_moved_put_on_a_node_that_has_missed_the_retry(puts_between, later):
+    sim, kv, holders = after_a_retry_that_is_out_of_reach()
+    for _ in range(puts_between):
+        kv.put("k", b"between", timeout=20)
+    lose(sim, holders)
+    kv.put("k", *later, timeout=20) if later else kv.delete("k", timeout=20)
+    assert kv.get("k").values == later
+
+
+@pytest.mark.parametrize("of_one_value", [False, True])
+def test_a_stored_context_of_the_retry_also_replaces_the_first_attempt(of_one_value):
+    sim, kv, holders = after_a_retry_that_is_out_of_reach()
+    read = kv.get("k", timeout=20)
+    token = bytes(read.siblings[0].context if of_one_value else read.context)
+    lose(sim, holders)
+    other = sim.client("other")
+    other.put("k", b"later", context=dynakv.Context.from_bytes(token), timeout=20)
+    assert other.get("k").values == [b"later"]
+
+
+def test_a_session_outlasts_the_marker_of_its_retry_and_does_not_restore_it():
+    sim, kv, _ = after_a_retry_that_is_out_of_reach()
+    reader = sim.client("reader")
+    sim.heal()
+    marked = reader.get("k", r="all", timeout=20).context
+    sim.run_for(600)
+    reaped = reader.get("k")
+    assert reaped.values == [b"moved"]
+    written = kv.put("k", b"later").context
+    assert written.dominates(reaped.context)
+    marker_bytes = 15
+    assert max(len(bytes(reaped.context)), len(bytes(written))) <= len(bytes(marked)) - marker_bytes

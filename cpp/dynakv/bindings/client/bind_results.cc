@@ -39,8 +39,9 @@ std::string text_of(const ContextToken& token) {
       if (++count <= kShownDotsMax) text += " " + to_string(dot);
     }
   };
-  add(token.context.vector().entries());
-  add(token.context.isolated());
+  const Context events = token.context.events();
+  add(events.vector().entries());
+  add(events.isolated());
   if (count > kShownDotsMax) text += " and " + std::to_string(count - kShownDotsMax) + " more";
   return text + (count == 0 ? " nothing seen>" : ">");
 }
@@ -55,8 +56,10 @@ ContextToken token_of(Got& got) {
           encode_observation(observe_read(got.object(), got.wall()))};
 }
 
-/// Equal contexts may differ in their observations.
-ContextToken causal_part_of(const ContextToken& token) { return {token.context, token.scope}; }
+/// Equal contexts may differ in their observations and markers.
+ContextToken causal_part_of(const ContextToken& token) {
+  return {token.context.events(), token.scope};
+}
 
 bool has_entries(Got& got) { return traits_of(got.object().kind()).has_entries; }
 
@@ -194,7 +197,7 @@ using Relation = bool (Context::*)(const Context&) const;
 template <Relation relation>
 bool related(const ContextToken& a, const ContextToken& b) {
   unwrap(check_same_key(a, b));
-  return (a.context.*relation)(b.context);
+  return (a.context.events().*relation)(b.context.events());
 }
 
 void bind_context(py::module_& module) {

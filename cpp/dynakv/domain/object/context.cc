@@ -45,6 +45,16 @@ void Context::add_isolated(const DotRun& run) {
 
 void Context::drop_markers() { vector_.erase_if(is_marker); }
 
+void Context::drop_marker(const Dot& marker) {
+  vector_.erase_if([&](const Dot& entry) { return entry == marker; });
+}
+
+Context Context::events() const {
+  Context unmarked = *this;
+  unmarked.drop_markers();
+  return unmarked;
+}
+
 Context Context::without(std::span<const Dot> dots) const {
   std::vector<DotRun> runs = isolated_;
   for (const Dot& entry : vector_.entries()) runs.push_back({entry.actor, 1, entry.counter});

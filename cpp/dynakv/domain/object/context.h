@@ -60,8 +60,12 @@ class Context {
   void add_isolated(const DotRun& run);
   void add_isolated(const Dot& dot) { add_isolated({dot.actor, dot.counter, dot.counter}); }
 
-  /// Removes the markers of retries (write_id.h), which only stored objects may hold.
+  /// Removes the markers of retries (write_id.h).
   void drop_markers();
+  /// Removes this one, if the context has it.
+  void drop_marker(const Dot& marker);
+  /// This context without markers. Compare these to learn which reader has seen more.
+  Context events() const;
 
   /// This context less these events. REQUIRES: they are sorted.
   Context without(std::span<const Dot> dots) const;

@@ -74,9 +74,11 @@ ContextToken join_tokens(const ContextToken& a, const ContextToken& b) {
     if (!a.context.covers(dot) && one.live.size() < kObservedDotsMax) one.live.push_back(dot);
   }
   // Only a reader that has seen all writes of the other knows how many entries there are.
-  if (b.context.dominates(a.context)) one.entry_count = other.entry_count;
-  if (b.context == a.context) one.entry_count = std::min(one.entry_count, other.entry_count);
-  if (b.context.concurrent(a.context)) one.entry_count = 0;
+  const Context of_a = a.context.events();
+  const Context of_b = b.context.events();
+  if (of_b.dominates(of_a)) one.entry_count = other.entry_count;
+  if (of_b == of_a) one.entry_count = std::min(one.entry_count, other.entry_count);
+  if (of_b.concurrent(of_a)) one.entry_count = 0;
   if (one.subtotals && other.subtotals) {
     for (const auto& [run, mark] : *other.subtotals) {
       Entry& newest = one.subtotals->try_emplace(run, mark).first->second;

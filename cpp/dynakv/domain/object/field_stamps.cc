@@ -1,9 +1,6 @@
 #include "dynakv/domain/object/field_stamps.h"
 
-#include <vector>
-
 #include "dynakv/base/check.h"
-#include "dynakv/domain/object/object_format.h"
 
 namespace dynakv {
 
@@ -24,15 +21,6 @@ Bytes encode_label(const Label& label) {
 
 void drop_stamps(Bytes& label) {
   if (has_stamps(label)) label = Bytes(decode_label(label).content_type);
-}
-
-Bytes without_stamps(BytesView object) {
-  const auto outline = decode_outline(object);
-  if (!outline || !outline->has_stamps) return Bytes(object);
-  const Object whole = decode_object(object).value();
-  std::vector<Sibling> siblings = whole.siblings();
-  for (Sibling& sibling : siblings) drop_stamps(sibling.payload.content_type);
-  return encode_object(whole.kind(), whole.context(), siblings, nullptr);
 }
 
 }  // namespace dynakv

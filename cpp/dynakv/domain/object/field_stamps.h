@@ -38,8 +38,4 @@ Bytes encode_label(const Label& label);
 /// Leaves only the content type.
 void drop_stamps(Bytes& label);
 
-/// An encoded object as a reader of the previous release must see it. Malformed bytes stay as they
-/// are.
-Bytes without_stamps(BytesView object);
-
 }  // namespace dynakv

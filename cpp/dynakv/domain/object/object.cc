@@ -101,11 +101,6 @@ void Object::void_earlier_attempts(std::uint64_t id, bool adds_marker) {
   if (adds_marker) context_.advance(marker_of(id));
 }
 
-void Object::prepare_for_reader(WallTime wall) {
-  expire(wall);
-  if (is_causal(kind_)) context_.drop_markers();
-}
-
 void Object::remove(const Context& seen) {
   DYNAKV_CHECK(is_causal(kind_));
   std::erase_if(siblings_, [&](const Sibling& sibling) { return seen.covers(sibling.dot); });

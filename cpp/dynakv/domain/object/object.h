@@ -89,8 +89,6 @@ class Object {
   /// Drops the siblings of the write's earlier attempts. With a marker, joins drop those of other
   /// replicas too. REQUIRES: the kind is causal, and this attempt has just stored a sibling.
   void void_earlier_attempts(std::uint64_t id, bool adds_marker);
-  /// Removes what only replicas may hold: expired values and markers.
-  void prepare_for_reader(WallTime wall);
 
   /// The least upper bound of both. REQUIRES: the same kind.
   void join(const Object& other);
@@ -172,8 +170,8 @@ struct ObjectOutline {
     if (!has_lifetime || expires_at_ms < first_expiry_ms) first_expiry_ms = expires_at_ms;
     has_lifetime = true;
   }
-  /// Object::prepare_for_reader() may change the object.
-  bool hides_something() const { return has_lifetime || has_stubs || has_markers(context); }
+  /// Object::expire() may change the object.
+  bool hides_something() const { return has_lifetime || has_stubs; }
   /// The previous release would misread the object.
   bool needs_new_format() const { return has_stubs || has_stamps; }
   /// Follows add() for each sibling of a `crdt` object.

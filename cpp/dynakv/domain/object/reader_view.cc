@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "dynakv/domain/object/field_stamps.h"
+#include "dynakv/domain/object/object_format.h"
 
 namespace dynakv {
 namespace {
@@ -41,6 +42,7 @@ std::vector<ShownSibling> shown_siblings(const Object& object, WallTime wall, St
     if (at == shown.end()) at = shown.insert(shown.end(), {&sibling, {}});
     if (outlasts(sibling.payload, at->sibling->payload)) at->sibling = &sibling;
     at->covers.add_isolated(sibling.dot);
+    at->covers.advance(marker_in(object.context(), sibling.payload.write_id));
   }
   return shown;
 }
@@ -60,6 +62,15 @@ const Sibling* only_sibling(const Object& object, WallTime wall, Stamps stamps) 
   }
   const std::vector<ShownSibling> shown = shown_siblings(object, wall, stamps);
   return shown.size() == 1 ? shown.front().sibling : nullptr;
+}
+
+Bytes for_previous_release(BytesView object) {
+  const auto outline = decode_outline(object);
+  if (!outline || (!outline->has_stamps && !has_markers(outline->context))) return Bytes(object);
+  const Object whole = decode_object(object).value();
+  std::vector<Sibling> siblings = whole.siblings();
+  for (Sibling& sibling : siblings) drop_stamps(sibling.payload.content_type);
+  return encode_object(whole.kind(), whole.context().events(), siblings, nullptr);
 }
 
 }  // namespace dynakv

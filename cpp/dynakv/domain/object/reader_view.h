@@ -18,7 +18,7 @@ namespace dynakv {
 /// the conditions of writes.
 bool is_visible(const Sibling& sibling, WallTime wall);
 
-/// A value for a reader. `covers` holds its dot and those of its copies.
+/// A value for a reader. `covers` holds its dot and those of its copies, with their markers.
 struct ShownSibling {
   const Sibling* sibling = nullptr;
   Context covers;
@@ -41,5 +41,9 @@ inline const Bytes* only_value(const Object& object, WallTime wall) {
   const Sibling* only = only_sibling(object, wall, Stamps::ignored);
   return only != nullptr ? &only->payload.value : nullptr;
 }
+
+/// An encoded object for a client of the previous release: without field stamps, which it would
+/// misread, and without markers (write_id.h). Malformed bytes stay as they are.
+Bytes for_previous_release(BytesView object);
 
 }  // namespace dynakv

@@ -43,6 +43,10 @@ Context all_but_unread(const Context& seen, std::optional<Dot> dot, const Object
   }
   if (canary(DomainCanary::short_reply_covers_unread)) unread.clear();
   Context reply = after.context().without(unread);
+  // A marker without its attempt would void the only value of that write which some node has.
+  for (const Sibling& sibling : after.siblings()) {
+    if (!reply.covers(sibling.dot)) reply.drop_marker(marker_in(reply, sibling.payload.write_id));
+  }
   if (dot) reply.add_isolated(*dot);
   return reply;
 }
@@ -50,7 +54,7 @@ Context all_but_unread(const Context& seen, std::optional<Dot> dot, const Object
 }  // namespace
 
 Context reply_context(const Context& seen, std::optional<Dot> dot, const ObjectOutline& before,
-                      const Object& after) {
+                      const Object& after, std::uint64_t write_id) {
   const bool has_seen_all =
       std::ranges::all_of(before.dots, [&](const Dot& each) { return seen.covers(each); }) ||
       canary(DomainCanary::reply_shows_object_context);
@@ -58,7 +62,7 @@ Context reply_context(const Context& seen, std::optional<Dot> dot, const ObjectO
   if (!has_seen_all && reply.isolated().size() > kFewReplyRuns) {
     reply = all_but_unread(seen, dot, after);
   }
-  reply.drop_markers();
+  if (dot) reply.advance(marker_in(after.context(), write_id));
   return reply;
 }
 

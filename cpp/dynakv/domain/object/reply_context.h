@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
 #include "dynakv/domain/object/object.h"
@@ -16,7 +17,8 @@ inline constexpr std::size_t kFewReplyRuns = 8;
 /// `before`, then `after` holds nothing unread, and its (shorter) context is returned. Otherwise a
 /// writer's dots at one coordinator become one run, for as long as nobody else writes the key
 /// there. Writers that alternate without reading get the object's context less its unread siblings.
+/// The marker of the request's `write_id` comes with its dot.
 Context reply_context(const Context& seen, std::optional<Dot> dot, const ObjectOutline& before,
-                      const Object& after);
+                      const Object& after, std::uint64_t write_id = 0);
 
 }  // namespace dynakv

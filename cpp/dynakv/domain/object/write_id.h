@@ -1,9 +1,10 @@
 // Write IDs, and the markers by which a retry voids its earlier attempts (I45).
 //
 // A marker takes 15 bytes, and a write that is not retried takes none.
-// - Clients receive no markers, and reaped contexts keep none: a session that held one would be
-//   stale once it is dropped.
-// - A reap round drops the markers of a key, since it proves that nothing holds a void value.
+// - A marker is in every context that covers its attempt's dot, also in those of clients. Their
+//   next write thus voids the earlier attempts on a node that the retry has not reached.
+// - A reap round drops the markers of a key, since it proves that nothing holds a void value. So
+//   clients compare contexts without them, and those of release 0.5.0, which do not, receive none.
 // - A context of 128 entries gets no marker: that of a key that never rests is never shortened.
 // - `lww` objects get none. They keep only the winning dot, and the retry has the later timestamp.
 //
@@ -49,10 +50,15 @@ inline bool has_markers(const Context& context) {
   return std::ranges::any_of(context.vector().entries(), is_marker);
 }
 
+/// The context's marker for any attempt of the write. Its counter is zero if there is none.
+inline Dot marker_in(const Context& context, std::uint64_t id) {
+  const ActorId actor = marker_of(id).actor;
+  const Dot found{actor, context.vector().counter_of(actor)};
+  return is_marker(found) ? found : Dot{actor, 0};
+}
+
 inline bool is_void(std::uint64_t id, const Context& context) {
-  const Dot own = marker_of(id);
-  const Dot found{own.actor, context.vector().counter_of(own.actor)};
-  return found.counter > own.counter && is_marker(found);
+  return marker_in(context, id).counter > marker_of(id).counter;
 }
 
 /// What one attempt has stored: enough for the next one to adopt it after its values are gone.

@@ -20,7 +20,7 @@ constexpr std::size_t kTextBytesMax = 40;
 PageJson as_json(const Context& context) {
   PageJson runs = PageJson::array();
   for (const Dot& last : context.vector().entries()) {
-    runs.push_back(to_string(DotRun{last.actor, 1, last.counter}));
+    if (!is_marker(last)) runs.push_back(to_string(DotRun{last.actor, 1, last.counter}));
   }
   for (const DotRun& run : context.isolated()) runs.push_back(to_string(run));
   return runs;

@@ -31,7 +31,7 @@ ReadOrder order_of(const SeenVersion& read, const SeenVersion& seen, const Conte
   if (!read.context.descends(seen.context)) {
     Context known = read.context;
     known.join(forgotten);
-    if (!known.descends(seen.context)) return ReadOrder::misses_write;
+    if (!known.descends(seen.context.events())) return ReadOrder::misses_write;
   }
   const bool shows_removed =
       std::ranges::any_of(read.live, [&](const Dot& dot) { return seen.knows_removed(dot); });

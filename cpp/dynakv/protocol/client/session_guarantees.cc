@@ -139,7 +139,7 @@ Result<SessionGuarantees::ReadVerdict> SessionGuarantees::check_read(PendingOper
     if (seen == nullptr || *seen != *read) {
       memory_.set(flow, pending.scope, std::move(*read), pending.hashes.bucket_hash);
     }
-  } else if (seen != nullptr && (goes_back || !read->context.descends(seen->context))) {
+  } else if (seen != nullptr && (goes_back || !read->context.descends(seen->context.events()))) {
     // remember() only adds, but a value that this read lacks no longer exists.
     memory_.set(flow, pending.scope, {});
   }

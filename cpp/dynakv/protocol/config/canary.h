@@ -15,6 +15,7 @@ namespace dynakv {
   X(repeats_executed,           "B10: a request that arrives twice is coordinated twice")         \
   X(increment_is_retried,       "I30: an increment in doubt is sent again")                       \
   X(retry_is_new_event,         "B11: a write that is tried again is another event")              \
+  X(write_brings_no_marker,     "I45: a write that has seen a retry leaves its first attempt")    \
   X(retry_leaves_no_marker,     "I45: a retry leaves its earlier attempts on other nodes")        \
   X(replaced_attempt_runs_again, "I45: a retry writes again what another client has replaced")    \
   X(adopted_add_counts_nothing, "I45: a retried add does not count the names that it added")      \

@@ -19,6 +19,7 @@
 #include "dynakv/domain/object/field_stamps.h"
 #include "dynakv/domain/object/object_format.h"
 #include "dynakv/domain/object/observation.h"
+#include "dynakv/domain/object/reader_view.h"
 #include "dynakv/protocol/config/options.h"
 #include "dynakv/protocol/messages/messages.h"
 #include "dynakv/protocol/messages/wire_version.h"
@@ -68,9 +69,10 @@ void serialize_premise(Archive& ar, Bytes& premise) {
   if (has_version(ar, kPremiseSince)) ar(bounded(premise, kClientMessageBytesMax));
 }
 
-/// Whether the message is being written for a side that would misread field stamps.
+/// Whether the message is being written for a side that would misread field stamps and markers.
 template <class Archive>
-bool hides_stamps(const Archive& ar) {
+bool is_for_previous_release(const Archive& ar) {
+  static_assert(kStampsSince == kShownMarkersSince);
   if constexpr (requires { Archive::is_saving::value; }) {
     return Archive::is_saving::value && !has_version(ar, kStampsSince);
   } else {
@@ -81,8 +83,8 @@ bool hides_stamps(const Archive& ar) {
 /// An object for a client. Between nodes, equal objects must keep equal bytes.
 template <class Archive>
 void serialize_shown(Archive& ar, Bytes& object) {
-  if (hides_stamps(ar)) [[unlikely]] {
-    Bytes plain = without_stamps(object);
+  if (is_for_previous_release(ar)) [[unlikely]] {
+    Bytes plain = for_previous_release(object);
     ar(bounded(plain, kMessageBytesMax));
   } else {
     ar(bounded(object, kMessageBytesMax));
@@ -91,7 +93,7 @@ void serialize_shown(Archive& ar, Bytes& object) {
 
 template <class Archive>
 void serialize_label(Archive& ar, Bytes& label) {
-  if (hides_stamps(ar)) [[unlikely]] {
+  if (is_for_previous_release(ar)) [[unlikely]] {
     Bytes content_type(decode_label(label).content_type);
     ar(bounded(content_type, kContentTypeBytesMax));
   } else {
@@ -261,7 +263,13 @@ void serialize(Archive& ar, PeerAnswer& v) {
 }
 template <class Archive>
 void serialize(Archive& ar, WriteReply& v) {
-  ar(v.context, v.dot, v.acked, v.hinted, v.is_strict, v.has_siblings, v.explain);
+  if (is_for_previous_release(ar)) [[unlikely]] {
+    Context events = v.context.events();
+    ar(events);
+  } else {
+    ar(v.context);
+  }
+  ar(v.dot, v.acked, v.hinted, v.is_strict, v.has_siblings, v.explain);
   if (v.has_siblings) ar(v.sibling_count, v.sibling_count_max);
   ar(v.results, bounded(v.result, kMessageBytesMax));
   serialize_time(ar, v.time_ms);
@@ -440,10 +448,10 @@ void serialize(Archive& ar, ItemRangeRequest& v) {
 template <class Archive>
 void serialize(Archive& ar, ItemRangeReply& v) {
   ar(bounded(v.keyspace, kKeyspaceBytesMax), bounded(v.collection, kKeyBytesMax));
-  if (hides_stamps(ar)) {
+  if (is_for_previous_release(ar)) {
     std::vector<EncodedItem> items;
     items.reserve(v.items.size());
-    for (const auto& [key, object] : v.items) items.push_back({key, without_stamps(object)});
+    for (const auto& [key, object] : v.items) items.push_back({key, for_previous_release(object)});
     ar(items);
   } else {
     ar(v.items);

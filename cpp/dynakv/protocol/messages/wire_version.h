@@ -22,6 +22,8 @@ inline constexpr std::uint8_t kStubsSince = 14;
 inline constexpr std::uint8_t kPremiseSince = 14;
 /// Values may have field stamps (domain/object/field_stamps.h).
 inline constexpr std::uint8_t kStampsSince = 14;
+/// Clients receive the markers of retries (domain/object/write_id.h).
+inline constexpr std::uint8_t kShownMarkersSince = 14;
 /// Buckets may have change feeds.
 inline constexpr std::uint8_t kFeedsSince = 14;
 /// Buckets may have indexes.

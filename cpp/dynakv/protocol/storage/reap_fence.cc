@@ -130,7 +130,7 @@ void ReapFence::note_forgotten(const KeyRef& key, const Context& context) {
 }
 
 void ReapFence::note_forgotten(ForgottenCell record) {
-  // These records are permanent, and no session has seen a marker.
+  // These records are permanent, and sessions do not compare markers.
   record.context.drop_markers();
   std::uint32_t cell = record.cell;
   if (cell >> kCellBits >= kSlotCount) return;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/reader_view.h"
 #include "dynakv/protocol/storage/hint_table.h"
 #include "dynakv/protocol/storage/reap_fence.h"
 #include "dynakv/protocol/storage/store_keys.h"
@@ -209,9 +210,12 @@ bool ClusterProbe::do_owners_agree(const SimKey& key, std::optional<WallTime> wa
     if (simulation_.node(node).core().is_recovering()) continue;
     auto copy = copy_of(node, key);
     if (!copy) continue;  // undetected corruption
-    // A client that compares the replicas itself sees no marker, so only anti-entropy spreads one.
     if (!plan().simulation.protocol.anti_entropy.is_on && !traits_of(copy->kind()).has_entries) {
-      copy->prepare_for_reader(wall.value_or(WallTime{}));
+      copy->expire(wall.value_or(WallTime{}));
+      // A client that compares the replicas itself gets no marker from the previous release.
+      if (!plan().simulation.wire_versions.empty()) {
+        copy = decode_object(for_previous_release(encode_object(*copy))).value();
+      }
     }
     if (!first) {
       first = std::move(copy);

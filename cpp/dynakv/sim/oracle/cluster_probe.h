@@ -82,7 +82,8 @@ class ClusterProbe {
   /// The object that every owner holds; nullopt if they differ or one is unreadable.
   std::optional<Object> common_copy(const SimKey& key) const;
   /// Whether the readable replicas on running, recovered owners are equal, apart from what no read
-  /// repairs in a run without anti-entropy: markers, and values that have expired by `wall`.
+  /// repairs in a run without anti-entropy: values that have expired by `wall`, and the markers
+  /// in a cluster of two releases.
   bool do_owners_agree(const SimKey& key, std::optional<WallTime> wall = std::nullopt) const;
   /// The contexts of the key's reaped tombstones as stored on disk, also before a wipe or restore.
   /// A sole owner sends no message about them, and any node may crash before it does.

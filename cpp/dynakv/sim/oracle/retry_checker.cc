@@ -1,5 +1,5 @@
 // I45: once a write is acknowledged, no other attempt of it is alive in a read whose quorum
-// overlaps, or on the disks at the end. No client receives a marker.
+// overlaps, in an object that covers the acknowledged one, or on the disks at the end.
 #include <string>
 
 #include "dynakv/protocol/messages/client/write_reply.h"
@@ -13,14 +13,14 @@ class RetryChecker final : public Checker {
   using Checker::Checker;
 
   void on_read(const Started& started, const GetReply& reply, const Object& object) override {
-    check_no_marker(object.context());
-    check_no_marker(reply.forgotten);
+    if (has_markers(reply.forgotten)) report("I45", "a reaped context has kept a marker");
+    check_covered(started.key, object, "a read");
     if (!reply.is_strict || faults().has_any_loss() || cluster().was_resized(started.key.bucket))
       return;
     const int missed = cluster().bucket_of(started.key).n - cluster().quorum_of(started);
     for (const Acked& acked : history().of(started.key).acked) {
       if (acked.at >= started.at || !acked.is_strict || acked.w <= missed) continue;
-      check_one_copy(started.key, acked, object, "a read");
+      check_one_copy(started.key, acked.reached.dot, object, "a read");
     }
   }
 
@@ -28,8 +28,8 @@ class RetryChecker final : public Checker {
     on_read(started, reply, item);
   }
 
-  void on_acknowledged(const Started&, const WriteReply& reply, const Acked&) override {
-    check_no_marker(reply.context);
+  void on_object_sent(const SimKey& key, const Object& object) override {
+    check_covered(key, object, "a coordinator's object");
   }
 
   void check_end() override {
@@ -37,18 +37,24 @@ class RetryChecker final : public Checker {
     for (const auto& [key, past] : history().keys()) {
       const Object joined = cluster().joined(key);
       for (const Acked& acked : past.acked)
-        check_one_copy(key, acked, joined, "the join of the disks");
+        check_one_copy(key, acked.reached.dot, joined, "the join of the disks");
     }
   }
 
  private:
-  void check_no_marker(const Context& context) {
-    if (has_markers(context)) report("I45", "a client received the marker of a retry");
+  /// The object may know the retry only from the context of a later write.
+  void check_covered(const SimKey& key, const Object& object, const char* where) {
+    // The previous release gives clients no markers, and a restored disk may predate a reap round.
+    if (!plan().simulation.wire_versions.empty() || faults().has_any_loss()) return;
+    for (const Sibling& sibling : object.siblings()) {
+      const auto write = history().writes().find(sibling.payload.value);
+      if (write == history().writes().end()) continue;
+      const Dot& kept = write->second.acknowledged_dot;
+      if (object.context().covers(kept)) check_one_copy(key, kept, object, where);
+    }
   }
 
-  void check_one_copy(const SimKey& key, const Acked& acked, const Object& object,
-                      const char* where) {
-    const Dot& kept = acked.reached.dot;
+  void check_one_copy(const SimKey& key, const Dot& kept, const Object& object, const char* where) {
     if (kept.counter == 0 || cluster().is_register(key)) return;
     const Bytes& value = history().of(key).events.at(kept).value;
     for (const Sibling& sibling : object.siblings()) {

@@ -165,7 +165,7 @@ const Acked& RunHistory::note_acknowledged(const Started& started, const WriteRe
   write.applied = write.seen;
   // A delete whose last round fails returns the reply to the one before, with its survivors.
   if (is_remove(write.kind) && write.seen.size() > 1 && reply.has_siblings &&
-      !reply.context.descends(write.seen.back())) {
+      !reply.context.descends(write.seen.back().events())) {
     write.applied.pop_back();
   }
   for (const Context& seen : write.applied) reached.covered.join(seen);
@@ -272,7 +272,8 @@ bool RunHistory::may_have_expired(const Event& event) const {
   return write != writes_.end() && write->second.has_lifetime;
 }
 
-bool RunHistory::has_seen(const SimKey& key, const Object& object, const Context& events) const {
+bool RunHistory::has_seen(const SimKey& key, const Object& object, const Context& seen) const {
+  const Context events = seen.events();
   Context known = of(key).forgotten;
   known.join(object.context());
   if (known.descends(events)) return true;

@@ -172,8 +172,8 @@ class RunHistory {
   bool may_be_gone(const KeyHistory& history, const Event& event) const {
     return may_be_superseded(history, event) || may_have_expired(event);
   }
-  /// Whether the object, together with the key's reaped tombstones, covers the events.
-  bool has_seen(const SimKey& key, const Object& object, const Context& events) const;
+  /// Whether the object, together with the key's reaped tombstones, covers what was seen.
+  bool has_seen(const SimKey& key, const Object& object, const Context& seen) const;
   /// Whether the object, together with the key's reaped tombstones, includes that state.
   bool has_reached(const SimKey& key, const Object& object, const Reached& reached) const;
   /// Whether a value was acknowledged before `at` by a quorum that every default read intersects,

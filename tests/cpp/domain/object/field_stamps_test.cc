@@ -72,9 +72,9 @@ TEST(FieldStamps, EveryOutlineReportsThem) {
 }
 
 TEST(FieldStamps, RemovingThemLeavesTheRestOfTheObject) {
-  EXPECT_EQ(without_stamps(encode_object(with_stamps({"one", ""}))),
+  EXPECT_EQ(for_previous_release(encode_object(with_stamps({"one", ""}))),
             encode_object(with_stamps({"", ""})));
-  EXPECT_EQ(without_stamps("no object"), "no object");
+  EXPECT_EQ(for_previous_release("no object"), "no object");
 }
 
 TEST(FieldStamps, OnlyObjectsWithSiblingsKeepThem) {

@@ -130,7 +130,7 @@ TEST_F(StubTest, IsSmallAndNeverShown) {
   EXPECT_EQ(free_expired(b.object, {{2000}, 1500}), 1U);
   EXPECT_LT(encode_object(b.object).size(), 100U);
   EXPECT_EQ(free_expired(b.object, {{2000}, 1500}), 0U);
-  b.object.prepare_for_reader({1000});
+  b.object.expire({1000});
   EXPECT_FALSE(ObjectOutline(b.object).has_stubs);
 }
 

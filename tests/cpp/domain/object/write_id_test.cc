@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "dynakv/domain/object/object_format.h"
+#include "dynakv/domain/object/reader_view.h"
 #include "dynakv/domain/object/reply_context.h"
 #include "tests/cpp/support/samples.h"
 #include "tests/cpp/support/seeds.h"
@@ -14,6 +15,7 @@ namespace dynakv::test {
 namespace {
 
 constexpr std::uint64_t kSomeWrite = 0x1234'5600;
+constexpr std::uint64_t kOtherWrite = 0x6543'2100;
 
 void store_attempt(Object& object, const Dot& at, std::uint64_t id) {
   object.put({}, at, {.value = "v", .write_id = id});
@@ -66,14 +68,38 @@ TEST(Markers, NoEventCountsAsOne) {
   EXPECT_FALSE(is_marker({kStampActor, kMarkerOrigin + 1}));
 }
 
-TEST(Markers, ReadersAndWritersReceiveNone) {
-  Object object;
-  store_attempt(object, dot(1, 1), kSomeWrite + 1);
-  EXPECT_TRUE(has_markers(object.context()));
-  EXPECT_FALSE(has_markers(reply_context({}, dot(1, 1), Object(), object)));
-  object.prepare_for_reader({});
-  EXPECT_FALSE(has_markers(object.context()));
-  EXPECT_EQ(object.live_count(), 1U);
+TEST(Markers, I45AWriteThatHasSeenARetryVoidsItsFirstAttempt) {
+  Object first;
+  store_attempt(first, dot(1, 1), kSomeWrite);
+  Object unread;
+  store_attempt(unread, dot(3, 1), kOtherWrite);
+  Object second = unread;
+  store_attempt(second, dot(2, 1), kSomeWrite + 1);
+  for (const Context& seen : {reply_context({}, dot(2, 1), unread, second, kSomeWrite + 1),
+                              shown_siblings(second, {}).front().covers, second.context()}) {
+    Object replaced = first;
+    replaced.put(seen, dot(1, 2), {.value = "next"});
+    EXPECT_EQ(ObjectOutline(replaced).dots, ShortList<Dot>{dot(1, 2)});
+    Object deleted = first;
+    deleted.remove(seen);
+    EXPECT_EQ(deleted.live_count(), 0U);
+  }
+}
+
+TEST(Markers, AWriterGetsNoneForAValueThatItHasNotRead) {
+  Object before;
+  store_attempt(before, dot(2, 1), kSomeWrite + 1);
+  // The second number of runs makes the reply start from the object's context.
+  for (const std::uint64_t run_count : {std::uint64_t{0}, std::uint64_t{kFewReplyRuns + 1}}) {
+    Context seen;
+    for (std::uint64_t run = 1; run <= run_count; ++run) seen.add_isolated(dot(3, 2 * run));
+    Object after = before;
+    after.put(seen, dot(1, 1), {.value = "own", .write_id = kOtherWrite + 1});
+    after.void_earlier_attempts(kOtherWrite + 1, true);
+    const Context reply = reply_context(seen, dot(1, 1), before, after, kOtherWrite + 1);
+    EXPECT_FALSE(is_void(kSomeWrite, reply));
+    EXPECT_TRUE(is_void(kOtherWrite, reply));
+  }
 }
 
 }  // namespace

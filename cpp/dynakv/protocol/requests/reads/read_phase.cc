@@ -180,7 +180,7 @@ Bytes ReadPhase::encoded(WallTime wall) const {
   const bool may_hide = joined_.hides_something() && !canary(Canary::ended_lifetime_is_shown);
   if (!may_hide && !joined_.has_other_kind()) return joined_encoded();
   Object shown = joined();
-  shown.prepare_for_reader(wall);
+  shown.expire(wall);
   return shown.is_absent() ? Bytes() : encode_object(shown);
 }
 

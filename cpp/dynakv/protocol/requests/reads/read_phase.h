@@ -102,8 +102,8 @@ class ReadPhase {
   std::vector<NodeId> owners_differing() const;
   /// All answers were the same, so no owner can be behind.
   bool is_unanimous() const { return known_digests_.size() <= 1 && waiting_.empty(); }
-  /// The join as clients receive it: of the bucket's kind, without expired values and markers, and
-  /// empty when no owner has ever seen a write of the key.
+  /// The join as clients receive it: of the bucket's kind, without expired values, and empty when
+  /// no owner has ever seen a write of the key.
   Bytes encoded(WallTime wall) const;
 
  private:

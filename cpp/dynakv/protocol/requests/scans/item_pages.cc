@@ -103,7 +103,7 @@ Result<Bytes> visible_object(Bytes encoded, ObjectKind kind, WallTime wall) {
     auto object = decode_object(encoded);
     if (!object) return fail(object.error());
     Object shown = as_kind(kind, std::move(*object));
-    shown.prepare_for_reader(wall);
+    shown.expire(wall);
     encoded = encode_object(shown);
   }
   const auto is_live = shows_value(encoded, wall);

@@ -38,6 +38,19 @@ Result<StoredAttempt> EarlierAttempts::to_adopt(const WriteRequest& request, con
   return is_reaped ? noted : object.find_attempt(request.write_id - 1);
 }
 
+void EarlierAttempts::drop_reaped_markers(WriteRequest& request, const KeyRef& key,
+                                          const Object& object) const {
+  if (!has_markers(request.context)) return;
+  // A marker arrives with its attempt's dot, so a node that knows all events has had all markers.
+  Context known = fence_.forgotten(key);
+  known.join(object.context());
+  if (!known.descends(request.context.events()) && !canary(Canary::write_brings_no_marker)) return;
+  const ShortList<Dot> entries = request.context.vector().entries();
+  for (const Dot& entry : entries) {
+    if (is_marker(entry) && !known.covers(entry)) request.context.drop_marker(entry);
+  }
+}
+
 StoredAttempt EarlierAttempts::replace(const WriteRequest& request, Object& object) {
   if (!request.is_numbered || canary(Canary::retry_is_new_event)) return {};
   const StoredAttempt stored = object.find_attempt(request.write_id);

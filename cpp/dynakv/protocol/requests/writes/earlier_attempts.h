@@ -28,6 +28,10 @@ class EarlierAttempts {
   /// replica of it, and null if it is a hint. Errors: timeout, if the request itself is void.
   Result<StoredAttempt> to_adopt(const WriteRequest& request, const Object& object,
                                  const KeyRef* replica) const;
+  /// Removes from the request's context the markers that a reap round has dropped here. A session
+  /// that only writes would otherwise restore them after every round. Where the keys of a slot
+  /// share what is forgotten, it may also remove one that a round for a later write has overtaken.
+  void drop_reaped_markers(WriteRequest& request, const KeyRef& key, const Object& object) const;
   /// After a request has written anew: voids its earlier attempts, and returns what it has stored.
   StoredAttempt replace(const WriteRequest& request, Object& object);
   /// Remembers what a request has stored or adopted, for its next attempt.

@@ -87,7 +87,7 @@ Result<bool> LocalWrite::try_adopt(const Input& input, const Object& object) {
     if (write_of(each.payload.write_id) == write_of(request.write_id)) seen.add_isolated(each.dot);
   }
   outline_ = std::make_unique<ObjectOutline>(object);
-  input.reply.context = reply_context(seen, adopted->dot, *outline_, object);
+  input.reply.context = reply_context(seen, adopted->dot, *outline_, object, request.write_id);
   input.reply.dot = dot_ = adopted->dot;
   stamp_ = adopted->written_at;
   added_count_ = adopted->added_count;
@@ -96,7 +96,7 @@ Result<bool> LocalWrite::try_adopt(const Input& input, const Object& object) {
 
 void LocalWrite::keep_unmet(Now now, Object& object) {
   if (object.is_absent()) return;
-  object.prepare_for_reader(now.wall);
+  object.expire(now.wall);
   set_encoded_base(encode_object(object), 0);
 }
 
@@ -105,6 +105,7 @@ Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& n
   WriteRequest& request = input.request;
   WriteReply& reply = input.reply;
   const std::unique_ptr<EncodedBase> base = std::move(encoded_base_);
+  needs_->attempts.drop_reaped_markers(request, input.key(), object);
   const Result<bool> is_adopted = try_adopt(input, object);
   if (!is_adopted) return fail(is_adopted.error());
   if (*is_adopted) {
@@ -129,7 +130,6 @@ Result<bool> LocalWrite::operate(Now now, const Input& input, const DotSource& n
   added_count_ = own.added_count;
   reply.results.assign(results->step_results.begin(), results->step_results.end());
   reply.context = object.context();
-  reply.context.drop_markers();
   if (object.context().covers(last) && request.kind != WriteKind::remove) reply.dot = last;
   outline_ = std::make_unique<ObjectOutline>(object);
   if (request.kind != WriteKind::remove || !outline_->has_data) return true;
@@ -222,6 +222,7 @@ Status LocalWrite::add_event(Now now, const Input& input, const DotSource& next_
                          adds_data(input.key(), written_kind_, object, base->found);
   // Other owners may hold an earlier attempt, or a newer timestamp of a register.
   if (base) object.join(base->found);
+  needs_->attempts.drop_reaped_markers(request, input.key(), object);
   const Result<bool> is_adopted = try_adopt(input, object);
   if (!is_adopted) return fail(is_adopted.error());
   if (needs_vote(request, written_kind_)) premise = premise_of(request, object, *is_adopted);
@@ -243,7 +244,7 @@ Status LocalWrite::add_event(Now now, const Input& input, const DotSource& next_
     outline_ = std::make_unique<ObjectOutline>(object);
   }
   stamp_ = newest_stamp(object);
-  input.reply.context = reply_context(added->seen, added->dot, before, object);
+  input.reply.context = reply_context(added->seen, added->dot, before, object, request.write_id);
   count_siblings(input, object);
   return {};
 }

@@ -73,9 +73,8 @@ std::int64_t expiry_of(const WriteRequest& request, WallTime wall) {
 }  // namespace
 
 bool replaces_all(const WriteRequest& request, const Context& seen, const SimpleObject& object) {
-  if (request.kind != WriteKind::put || request.is_retry() || has_markers(object.context)) {
-    return false;
-  }
+  if (request.kind != WriteKind::put || request.is_retry()) return false;
+  if (has_markers(object.context) || has_markers(seen)) return false;
   const std::optional<SiblingView>& old = object.sibling;
   return !old ||
          (seen.covers(old->dot) && (request.write_id == 0 || old->write_id != request.write_id));

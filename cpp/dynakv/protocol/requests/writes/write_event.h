@@ -43,8 +43,8 @@ Result<Context> check_precondition(const WriteRequest& request, const Object& fo
                                    const Context& forgotten = {});
 
 /// Whether the write is a new put that has seen the object's value, if there is one, and no retry
-/// has left a marker. Most writes are: they leave nothing of the object but its context, and cannot
-/// be refused.
+/// has left a marker in either context. Most writes are: they leave nothing of the object but its
+/// context, and cannot be refused.
 bool replaces_all(const WriteRequest& request, const Context& seen, const SimpleObject& object);
 /// The same for a delete.
 bool removes_all(const WriteRequest& request, const Context& seen, const SimpleObject& object);

@@ -1,4 +1,5 @@
-// The previous release would take field stamps for a part of the content type.
+// The previous release would take field stamps for a part of the content type, and the marker of a
+// retry for a write that later reads must include.
 #include <gtest/gtest.h>
 
 #include "dynakv/adapters/wire/wire_codec.h"
@@ -9,9 +10,9 @@
 namespace dynakv {
 namespace {
 
-Bytes object_with(const Bytes& label) {
+Bytes object_with(const Bytes& label, const Context& seen = {}) {
   Object object;
-  object.put({}, {ActorId{7}, 1}, {.value = "{}", .content_type = label});
+  object.put(seen, {ActorId{7}, 1}, {.value = "{}", .content_type = label});
   return encode_object(object);
 }
 
@@ -22,8 +23,8 @@ Bytes frame_of(Body body, int version) {
   return frame;
 }
 
-std::vector<Body> client_messages(const Bytes& label) {
-  const Bytes object = object_with(label);
+std::vector<Body> client_messages(const Bytes& label, const Context& seen = {}) {
+  const Bytes object = object_with(label, seen);
   std::vector<Body> bodies;
   bodies.emplace_back(WriteRequest{.content_type = label});
   bodies.emplace_back(GetReply{.object = object});
@@ -50,6 +51,21 @@ TEST(HiddenStamps, AReplicaOfAnyReleaseGetsTheSameBytes) {
   ReplicaPut put;
   put.object = object_with(encode_label({"application/json", "stamps"}));
   EXPECT_NE(frame_of(put, kStampsSince - 1).find(put.object), Bytes::npos);
+}
+
+TEST(HiddenMarkers, RepliesHaveThemOnlyInThisRelease) {
+  Context seen;
+  seen.advance(marker_of(0x1234'5601));
+  auto marked = client_messages("text/plain", seen);
+  auto plain = client_messages("text/plain");
+  marked.front() = WriteReply{.context = seen};
+  plain.front() = WriteReply{};
+  for (std::size_t i = 0; i < marked.size(); ++i) {
+    SCOPED_TRACE(i);
+    EXPECT_EQ(frame_of(marked[i], kShownMarkersSince - 1),
+              frame_of(plain[i], kShownMarkersSince - 1));
+    EXPECT_NE(frame_of(marked[i], kShownMarkersSince), frame_of(plain[i], kShownMarkersSince));
+  }
 }
 
 }  // namespace
