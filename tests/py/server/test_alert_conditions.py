@@ -216,6 +216,7 @@ def form_with_small_disk(machines, names):
 
 
 def fill(disk, free):
+    assert shutil.disk_usage(disk).total <= 400 << 20, "this is not the test's own file system"
     with (disk / f"filler of {free}").open("w") as filler:
         os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - free)
 

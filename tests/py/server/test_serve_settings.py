@@ -152,7 +152,7 @@ def test_tls(machines):
     machines.start("a")
     with machines.connect("a", tls=machines.directory / "ca/app") as kv:
         kv.put("k", VALUE)
-    with pytest.raises(dynakv.NoNodesAvailable):
+    with pytest.raises(dynakv.AuthError, match="requires TLS"):
         dynakv.connect(machines.address("a"), connect_timeout=1)
 
 
