@@ -233,7 +233,7 @@ def test_other_buckets_take_only_what_they_can_hold(new_database, run_cli):
         add_elements(redis, "k", kind, count)
         exported = run_cli("export", "--at", at).stdout_bytes
         exits = 2 if kind != "SADD" else 1 if message else 0
-        done = run_cli("import", "--at", target, stdin=exported, exits=exits)
+        done = run_cli("import", "--as-written", "--at", target, stdin=exported, exits=exits)
         assert message in done.stderr
         assert other.bucket("db0").set("k").size() == (0 if message else count)
 

@@ -80,7 +80,7 @@ STRONG = {"conflict": "strong"}
     [
         ({"buckets": {"seats": STRONG | {"single_partition": True}}}, "single_partition"),
         pytest.param({"buckets": {}}, "seats", marks=pytest.mark.extended),
-        pytest.param({"w": 1}, "w is 1, not 2", marks=pytest.mark.extended),
+        pytest.param({"w": 1}, "w is 1, not quorum", marks=pytest.mark.extended),
         pytest.param({"members": ["a", "b", "c"]}, "a, b, c", marks=pytest.mark.extended),
         pytest.param(
             {"members": [], "n": 1}, "belongs to a cluster without", marks=pytest.mark.extended
