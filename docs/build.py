@@ -13,7 +13,7 @@ from sphinx.cmd.build import main as sphinx
 HERE = Path(__file__).resolve().parent
 BUILD = HERE.parent / "build" / "docs"
 # Files at the root of the repository are not part of the site, so links to them become text.
-ABOVE = re.compile(r"\[([^\]]+)\]\((?:\.\./)+([A-Z]+\.md)\)")
+ABOVE = re.compile(r"\[([^\]]+)\]\((?:\.\./)+[A-Z]+\.md(?:#[\w-]+)?\)")
 # Names in the table of entry points become links, which plain Markdown cannot express.
 ENTRY_POINT = re.compile(r"(?:(?<=^\| )|(?<=`, ))`([\w.]+)`(?=[^|\n]*\|[^|\n]+\|$)", re.MULTILINE)
 

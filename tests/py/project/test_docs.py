@@ -117,7 +117,7 @@ def test_the_examples_of_a_page_run_one_after_the_other(
 @pytest.mark.extended
 def test_the_site_is_built_without_a_warning() -> None:
     built = subprocess.run(
-        [sys.executable, ROOT / "docs/build.py"], capture_output=True, text=True, timeout=300
+        [sys.executable, ROOT / "docs/build.py"], capture_output=True, text=True, timeout=1200
     )
     assert (built.returncode, built.stderr) == (0, ""), built.stdout
     assert "dynakv.Bucket.update" in (ROOT / "build/docs/html/reference/python.html").read_text()

@@ -282,6 +282,10 @@ def test_responses_conform_to_the_openapi_document(tmp_path):
     pytest.importorskip("schemathesis")
     checks = "not_a_server_error,status_code_conformance,content_type_conformance"
     checks += ",response_headers_conformance,response_schema_conformance,unsupported_method"
+    # A request may state a timeout of a millisecond, and 504 is then a correct answer.
+    (tmp_path / "schemathesis.toml").write_text(
+        '[checks.not_a_server_error]\nexpected-statuses = ["2xx", "3xx", "4xx", "504"]\n'
+    )
     with dynakv.LocalCluster(1, storage="memory", conflict="crdt", http_api=True) as cluster:
         url = f"http://{cluster.http_addresses[0]}/v1/openapi.json"
         command = [sys.executable, "-c", "from schemathesis.cli import schemathesis as s; s()"]
