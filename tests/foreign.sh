@@ -6,7 +6,7 @@ source packaging/cross.sh
 
 # Wine 8 lacks functions that later versions of these call.
 WINE_PYTHON=3.12
-WINE_PACKAGES=('typer<0.27' 'numpy<2')
+WINE_PACKAGES=('typer<0.27' 'numpy<2' 'hypothesis<6.156')
 FOREIGN_TEST_PACKAGES=(pytest pytest-xdist pytest-asyncio hypothesis typer rich redis httpx)
 
 # install_foreign <site-packages> <wheel> <Python version> <platform tag> <package...>
