@@ -6,7 +6,7 @@ source packaging/cross.sh
 
 # Wine 8 lacks functions that later versions of these call.
 WINE_PYTHON=3.12
-WINE_PACKAGES=('typer<0.27' 'numpy<2' 'hypothesis<6.156')
+WINE_PACKAGES=('typer<0.27' 'numpy<2')
 FOREIGN_TEST_PACKAGES=(pytest pytest-xdist pytest-asyncio hypothesis typer rich redis httpx)
 
 # install_foreign <site-packages> <wheel> <Python version> <platform tag> <package...>
@@ -32,6 +32,17 @@ foreign_tests() {
 # portable_tests <program that runs its Python>
 portable_tests() { foreign_tests "$1" "${PYTEST_WORKERS[@]}" @tests/portable_tests.txt; }
 
+# add_random_library <folder>: modules written in Rust need this library, which Wine 8 lacks.
+add_random_library() {
+  "$PYTHON" -m ziglang cc -target x86_64-windows-gnu -shared -o "$1/bcryptprimitives.dll" \
+    -x c - <<'C'
+unsigned char SystemFunction036(void* bytes, unsigned long count);  // RtlGenRandom
+__declspec(dllexport) int ProcessPrng(void* bytes, unsigned long long count) {
+  return SystemFunction036(bytes, count);
+}
+C
+}
+
 stage_windows_build() { need_micromamba; ./dev wheel --platform windows "$WINE_PYTHON"; }
 stage_windows() {
   PACKAGES+=(wine wine64)
@@ -41,8 +52,10 @@ stage_windows() {
   local home="$folder/Python für Tests"
   [[ -d $home ]] || cp -a "$(foreign_python windows "$WINE_PYTHON")" "$home"
   rm -f "$home/DLLs/_wmi.pyd" # with it, platform.machine() ends Wine 8
+  add_random_library "$home"
   install_foreign "$home/Lib/site-packages" dist/dynakv-*-cp"${WINE_PYTHON/./}"-*win_amd64.whl \
-    "$WINE_PYTHON" win_amd64 colorama tzdata matplotlib "${WINE_PACKAGES[@]}"
+    "$WINE_PYTHON" win_amd64 colorama tzdata matplotlib pandas tqdm pydantic msgspec \
+    "${WINE_PACKAGES[@]}"
   cat >"$folder/python" <<SCRIPT
 #!/bin/sh
 export WINEPREFIX='$folder/wine' WINEDEBUG=-all WINEPATH='Z:$home/Library/bin' LC_ALL=C.UTF-8
