@@ -44,7 +44,7 @@ def random_frame(seed):
     for name in frame.columns.difference(["int", "bool"]):
         frame[name] = frame[name].mask(np.isin(np.arange(rows), random.integers(0, rows, 5)))
     keys = [
-        np.arange(-5, rows - 5),
+        np.arange(-5, rows - 5, dtype=np.int64),
         times,
         times.tz_localize("UTC"),
         [f"{i:03}" for i in range(rows)],
