@@ -77,8 +77,7 @@ def composed():
 
 
 def test_a_program_on_the_host_outlasts_each_container_and_the_data_outlasts_all(composed):
-    page = (ROOT / "docs/installation.md").read_text()
-    addresses = re.search(r'dynakv.connect\("(127[^"]+)"\)', page)[1]
+    addresses = re.search(r'dynakv.connect\("(127[^"]+)"\)', COMPOSE.read_text())[1]
     written = {}
 
     def write_and_check(kv, phase):
