@@ -2,6 +2,8 @@
 
 import http.client
 import json
+import os
+import select
 import socket
 import ssl
 from contextlib import ExitStack, suppress
@@ -67,6 +69,15 @@ def serve():
         yield start
 
 
+@pytest.fixture
+def one_processor():
+    """A thread that is woken then tends to run before the one that has woken it."""
+    allowed = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {min(allowed)})
+    yield
+    os.sched_setaffinity(0, allowed)
+
+
 def abandon(link, data):
     """Send as much as the system takes, and close."""
     link.settimeout(0.1)
@@ -116,6 +127,18 @@ def test_redis_commands_of_closed_connections_are_dropped(serve, settings):
     served.resume_after_timeout_of(waiting.socket)
     assert waiting.read() == ("+", b"OK")
     assert served.keys_after_all_input() == [b"first", b"patient"]
+
+
+@pytest.mark.parametrize("mode", ["thread", "process"])
+def test_a_node_reads_nothing_once_pause_has_returned(serve, one_processor, mode):
+    served = serve(mode=mode)
+    client = served.redis()
+    for _ in range(50):
+        served.cluster.pause(0)
+        client.send("PING")
+        assert not select.select([client.socket], [], [], 0.01)[0]
+        served.cluster.resume(0)
+        assert client.read() == ("+", b"PONG")
 
 
 def test_commands_that_were_read_before_the_stall_are_dropped(serve):

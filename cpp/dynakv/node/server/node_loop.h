@@ -111,7 +111,8 @@ class NodeLoop final : public FrontendHost, private LinksHandler, private Reacto
   void handle_wake() override;
   /// Writes share a sync. What writes nothing is answered at once, unless it comes through a front
   /// end: there each request has a connection of its own, and only a turn can batch them.
-  bool takes_more() override { return store_->has_pending() || serves_data_; }
+  /// pause() returns within a turn, which must not go on to read what its caller sends next.
+  bool takes_more() override { return !paused_ && (store_->has_pending() || serves_data_); }
 
   /// The driver's counters and gauges; their names begin with "node.".
   std::map<std::string, std::uint64_t> own_counters() const;
