@@ -399,6 +399,9 @@ void NodeCore::Parts::receive(Now now, const NodeId& from, Message&& message, Ou
       (stamp != nullptr && !view.check(*stamp) && !ignores_layout(message.body))) {
     return turn_away(now, from, message, out);
   }
+  if (const auto* error = get_if<ReplicaError>(&message.body)) {
+    if (error->error.code == ErrorCode::stale_layout) gossip.note_other_layout(now, from, out);
+  }
   Machine* machine = machine_for(message);
   if (machine == nullptr) return;
   if (machine == &gossip) clock.note_gossip(now, from, message, out);

@@ -81,6 +81,7 @@ void Gossip::watch(const NodeId& id, Instant now) {
 void Gossip::follow_layout(Now now) {
   membership_.set_layout(view_.layout());
   layout_asked_at_ = kNeverAsked;
+  has_asked_distant_ = false;
   for (const Member& member : view_.layout().members) watch(member.id, now.steady);
   ++peers_revision_;
 }
@@ -261,6 +262,12 @@ void Gossip::ask_for_layout(Now now, const NodeId& from, Outbox& out) {
   const RequestId id = ids_.next(identity_.progress());
   layouts_awaited_.add(from, id);
   out.send(from, id, LayoutRequest{view_.version(), agreed_});
+}
+
+void Gossip::note_other_layout(Now now, const NodeId& from, Outbox& out) {
+  if (has_asked_distant_ && view_.has_member(from) && !view_.is_distant(from)) {
+    ask_for_layout(now, from, out);
+  }
 }
 
 bool Gossip::speaks_for_others(const NodeId& node) const {

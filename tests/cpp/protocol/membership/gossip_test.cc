@@ -1,6 +1,7 @@
 // Gossip between NodeCores, step by step: what is learned, stored, suspected, joined and refused.
 #include "dynakv/protocol/messages/membership/gossip_messages.h"
 #include "dynakv/protocol/messages/membership/layout_messages.h"
+#include "dynakv/protocol/messages/replication/replica_messages.h"
 #include "dynakv/protocol/storage/store_keys.h"
 #include "tests/cpp/support/core_cluster.h"
 
@@ -320,6 +321,28 @@ TEST(Gossip, ANearbyNodeIsAskedForItsLayoutWhileADistantOneOwesTheAnswer) {
   EXPECT_FALSE(is_asked(2));
   EXPECT_TRUE(is_asked(1));
   EXPECT_FALSE(is_asked(1));
+}
+
+TEST(Gossip, ANearbyOwnerThatRefusesIsAskedForItsLayoutWhileADistantNodeOwesTheAnswer) {
+  CoreCluster cluster(std::vector<std::string>{"a/r1", "a/r1", "b/r1"});
+  const auto is_asked = [&](const NodeId& node, Body body) {
+    Outbox out;
+    cluster.core(0).handle_message(cluster.now, node, {RequestId{1}, std::move(body)}, out);
+    return std::ranges::any_of(out.effects(), [](const auto& effect) {
+      const auto* send = std::get_if<Send>(&effect);
+      return send != nullptr && holds_alternative<LayoutRequest>(send->message.body);
+    });
+  };
+  const ReplicaError stale{{ErrorCode::stale_layout, ""}};
+  EXPECT_FALSE(is_asked(cluster.id(1), stale));
+  Layout next = cluster.layout;
+  next.version = static_cast<LayoutVersion>(2);
+  EXPECT_TRUE(is_asked(cluster.id(2), GossipDigest{head_of(next), {}}));
+  EXPECT_FALSE(is_asked(cluster.id(2), stale));
+  EXPECT_FALSE(is_asked(NodeId{7, 7}, stale));
+  EXPECT_FALSE(is_asked(cluster.id(1), ReplicaError{{ErrorCode::overloaded, ""}}));
+  EXPECT_TRUE(is_asked(cluster.id(1), stale));
+  EXPECT_FALSE(is_asked(cluster.id(1), stale));
 }
 
 // Anybody may come as a node that is no member. One that came with a layout of its own destroyed a
