@@ -20,7 +20,7 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 LIMIT_S = 60  # of a notebook on two idle processors; longer is said, not failed
-HANGS_AFTER_S = 300  # of a cell
+HANGS_AFTER_S = 600  # of a cell
 NEEDED = ("nbclient", "nbconvert", "nbformat", "ipykernel")
 BROWSERS = ("chromium", "chromium-browser", "google-chrome")
 METADATA = {

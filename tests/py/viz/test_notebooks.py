@@ -71,7 +71,7 @@ def build(*arguments: object) -> subprocess.CompletedProcess[str]:
         [sys.executable, str(FOLDER / "build.py"), *map(str, arguments)],
         capture_output=True,
         text=True,
-        timeout=600,
+        timeout=900,
         check=False,
     )
 

@@ -46,11 +46,15 @@ Now ClusterClock::correct(Now now) const {
 void ClusterClock::note_answer(const NodeId& member, const ClockAnswer& answer) {
   answers_[member] = answer;
   if (agreed_ || answer.wall.milliseconds == 0) return;
-  earliest_ = latest_ = known_[member] = bounds_of(answer);
-  for (const auto& [other, bounds] : known_) {
+  const auto include = [this](const Bounds& bounds) {
     if (bounds.high < earliest_.high) earliest_ = bounds;
     if (bounds.low > latest_.low) latest_ = bounds;
-  }
+  };
+  const auto [known, is_new] = known_.insert_or_assign(member, bounds_of(answer));
+  if (is_new && known_.size() > 1) return include(known->second);
+  // The answer that it replaces may have been an extreme.
+  earliest_ = latest_ = known->second;
+  for (const auto& [other, bounds] : known_) include(bounds);
 }
 
 void ClusterClock::adopt_from_member(Now now, const ClockAnswer& answer) {
