@@ -179,6 +179,7 @@ def layout_of(count, **properties):
     return dynakv.Layout(members, {name: str(value) for name, value in properties.items()})
 
 
+@pytest.mark.thorough
 def test_plan_and_commit_report_the_loss_before_anything_changes():
     buckets = {"one": {"n": 1, "r": 1, "w": 1}}
     with dynakv.LocalCluster(4, storage="memory", buckets=buckets) as cluster:

@@ -93,7 +93,7 @@ def test_nodes_report_settings_that_do_not_match(wait_until):
         assert ("settings" in subjects["n0"], "settings" in subjects["n1"]) == (True, False)
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_the_command_and_the_async_client_raise_n(run_cli):
     with dynakv.LocalCluster(1, storage="memory") as cluster:
         kv, change = cluster.client(), ("cluster", "change", "--at", cluster.addresses[0])

@@ -147,6 +147,7 @@ def test_who_calls_a_majority_dead_must_insist(cluster: dynakv.LocalCluster) -> 
     assert all_are_there(cluster)
 
 
+@pytest.mark.thorough
 # Forty concurrent writers of one key can make enough siblings for the early warning.
 @pytest.mark.filterwarnings("ignore::dynakv.SiblingsWarning")
 def test_forty_clients_lose_no_write_while_nodes_join_and_leave(wait_until) -> None:

@@ -29,6 +29,7 @@ app(["import", folder + "/records.jsonl", "--bucket", "imported", "--at", addres
 """
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("offset", ["+2h", "-2h"])
 def test_they_keep_every_live_value_and_its_expiry(tmp_path, offset):
     buckets = {kind: {"conflict": kind} for kind in KINDS}

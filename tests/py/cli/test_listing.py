@@ -69,7 +69,7 @@ def test_the_command_names_the_collection(forked, run_cli):
     assert "raise --limit" in run_cli(*command, "--limit", 2).stderr
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_a_command_that_scans_fails_while_writes_are_only_in_hints(run_cli, wait_until):
     with dynakv.LocalCluster(5, storage="memory") as cluster:
         cluster.partition([0, 1], [2, 3, 4])

@@ -112,6 +112,7 @@ ORDERS = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("library", "order"),
     [*((it, order) for it in ("gevent", "eventlet") for order in ORDERS), ("greenlet", "never")],

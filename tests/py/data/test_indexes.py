@@ -276,7 +276,7 @@ def groups_by_scan(records):
     return groups
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_queries_equal_scans_through_a_kill_a_join_and_a_restore(tmp_path):
     buckets = {"b": {"sloppy": False, "conflict": "lww"}}
     with dynakv.LocalCluster(

@@ -538,7 +538,7 @@ with tracing(sys.argv[3]):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_django_has_one_session_from_its_signals_to_an_async_view(cluster, kv, key, tracer):
     pytest.importorskip("django")
     # Its settings are global, so it needs a process.

@@ -72,7 +72,7 @@ RESTARTS = """
 """
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("arguments", "has_rocksdb"),
     [

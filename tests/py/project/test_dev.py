@@ -99,6 +99,7 @@ def test_root(): pytest.skip("not permitted: mounting")
     return run
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("arguments", "required", "line"),
     [

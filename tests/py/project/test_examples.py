@@ -86,7 +86,7 @@ def test_a_chat_pages_its_history_and_counts_unread_messages() -> None:
         assert other.unread("ann") == {"eve": 1}
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_a_search_index_survives_kills_a_join_and_a_wiped_disk(tmp_path, wait_until) -> None:
     example, path = load("search_index"), str(tmp_path / "index.sqlite")
     with (

@@ -26,7 +26,7 @@ def urls(kind, request):
     return [f"redis://{address}" for address in request.getfixturevalue(cluster).resp_addresses]
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_django_redis_loses_no_increment(urls, run_python):
     pytest.importorskip("django_redis")
     done = run_python(f"""

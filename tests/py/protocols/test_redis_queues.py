@@ -86,12 +86,13 @@ def start(library, program, tmp_path):
         yield lambda *addresses: Application(library, tmp_path, stack, *addresses)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "library",
     [
         "celery",
         "rq",
-        pytest.param("huey", marks=pytest.mark.slow),
+        "huey",
         pytest.param("bullmq", marks=pytest.mark.extended),
         pytest.param("sidekiq", marks=pytest.mark.extended),
     ],

@@ -62,7 +62,7 @@ def test_a_node_with_stored_numbers_is_bootstrapped_again(tmp_path, changes):
             assert kv.get("k").value == b"v"
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_status_reports_stored_quorums_that_do_not_overlap(machines):
     def warnings():
         return json.loads(machines.run("a", "status", "--json"))["warnings"]

@@ -103,6 +103,7 @@ def test_the_limit_of_a_cgroup(tmp_path, groups, mount, files, expected):
     assert memory_limits.cgroup_limit(tmp_path) == expected
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "command", [["serve", "--storage=memory"], ["doctor", "--listen=127.0.0.1:0"]]
 )

@@ -45,6 +45,7 @@ def http(address, path, method="GET", body=None):
             return error.code, error.read().decode()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("port", ["native", "redis", "http"])
 def test_writes_pass_a_paused_node(machines, port):
     form(machines, (*NAMES, "n4"))
@@ -73,6 +74,7 @@ def test_a_write_with_one_attempt_never_moves(machines):
             assert kv.get("k").values == [b"old"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("fault", "readiness"), [("slow", 200), ("hung", 503)])
 def test_the_status_the_log_and_a_metric_name_a_sick_disk(machines, fault, readiness):
     form(machines, last_launcher=["env", f"LD_PRELOAD={slow_disk_library(machines.directory)}"])
@@ -93,6 +95,7 @@ def test_the_status_the_log_and_a_metric_name_a_sick_disk(machines, fault, readi
         assert http(machines.http("n3"), "/health/ready")[0] == 200
 
 
+@pytest.mark.thorough
 def test_a_blocked_log_stops_neither_requests_nor_a_shutdown(machines):
     os.mkfifo(machines.directory / "pipe")
     pipe = os.open(machines.directory / "pipe", os.O_RDWR | os.O_NONBLOCK)
@@ -108,6 +111,7 @@ def test_a_blocked_log_stops_neither_requests_nor_a_shutdown(machines):
     os.close(pipe)
 
 
+@pytest.mark.thorough
 def test_a_redis_write_is_never_computed_from_one_owner(machines):
     form(machines, (*NAMES, "n4", "n5"))
     with machines.connect("n1") as kv, RespClient(machines.resp("n1")) as redis:

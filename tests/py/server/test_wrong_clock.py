@@ -19,7 +19,7 @@ def set_clock(machines, offset_s):
     new.rename(machines.directory / "clock")
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_redis_times_and_ttls_follow_the_majority_and_the_clock_is_named(machines):
     for name in NAMES:
         machines.configure(name, NAMES, resp=machines.resp(name), resp_consistency="eventual")
