@@ -158,7 +158,11 @@ stage_build() { configure_and_build dev; }
 stage_lint() { cmd_lint; }
 
 stage_cpp() { stage_build; cpp_tests dev '-*Extended.*' --label-exclude extended; }
-stage_cpp_extended() { stage_build; cpp_tests dev '*Extended.*' --label-exclude extended; }
+stage_cpp_extended() {
+  stage_build
+  # shellcheck disable=SC2046  # a list
+  GTEST_FILTER='*Extended.*' sharded_tests $(printf '%s\n' build/dev/bin/*_tests | grep -v canary)
+}
 stage_injected_bugs() { stage_build; sharded_tests build/dev/bin/dynakv_canary_tests; }
 stage_instructions() { stage_build; count_instructions; }
 stage_clang() { cmd_clang; }
