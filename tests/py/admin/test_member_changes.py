@@ -147,9 +147,9 @@ def test_who_calls_a_majority_dead_must_insist(cluster: dynakv.LocalCluster) -> 
     assert all_are_there(cluster)
 
 
-@pytest.mark.thorough
 # Forty concurrent writers of one key can make enough siblings for the early warning.
 @pytest.mark.filterwarnings("ignore::dynakv.SiblingsWarning")
+@pytest.mark.thorough
 def test_forty_clients_lose_no_write_while_nodes_join_and_leave(wait_until) -> None:
     """Riak lost some (riak_kv#1754): read, add one item, write, with quorums of two of three."""
     acknowledged: list[set[tuple[str, bytes]]] = [set() for _ in range(40)]

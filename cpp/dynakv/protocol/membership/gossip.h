@@ -94,7 +94,7 @@ class Gossip final : public Machine {
   }
   /// The node is said to have a later one.
   void ask_for_layout(Now now, const NodeId& from, Outbox& out);
-  /// The node has refused a request for its layout. It is asked only to overtake a distant node's
+  /// The node has refused a request as stale_layout. It is asked only to overtake a distant node's
   /// answer: the refusal may concern an earlier layout, and a needless question delays the next.
   void note_other_layout(Now now, const NodeId& from, Outbox& out);
   /// What a node that was asked for its layout answered; once. No bytes: it is the one that this
